@@ -18,6 +18,7 @@ import { features } from './suites/features.ts'
 import { footprint } from './suites/footprint.ts'
 import { hostile } from './suites/hostile.ts'
 import { memory } from './suites/memory.ts'
+import { migrations } from './suites/migrations.ts'
 import { overload } from './suites/overload.ts'
 import { peers } from './suites/peers.ts'
 import { restart } from './suites/restart.ts'
@@ -39,6 +40,7 @@ const SUITES: readonly Suite[] = [
   space,
   archive,
   vectors,
+  migrations,
   runSuite,
   hostile,
 ]

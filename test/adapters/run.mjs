@@ -6,7 +6,7 @@
 //        node test/adapters/run.mjs --orms [TOOL...], for the project orms/: knex, sequelize,
 //        typeorm, mikro-orm, usage, large-ids, docs. Default: all of them.
 //        node test/adapters/run.mjs --transactions [NAME...], for the project transactions/, which
-//        needs no addon: one-rule, deadlocks, random-programs. Default: all of them.
+//        needs no addon: one-rule, deadlocks, random-programs, foreign-keys. Default: all of them.
 //        node test/adapters/run.mjs --drizzle-1, for the project drizzle-1/, which needs no addon.
 
 import { execFileSync, spawn } from 'node:child_process'
@@ -69,6 +69,8 @@ function testDrizzle1() {
 }
 
 function testTransactions() {
+  const sequences = 'foreign-key-sequences.mjs'
+  cpSync(join(root, 'test/support', sequences), join(project, sequences))
   run('npx', '--no-install', 'prisma', 'generate', '--no-hints')
   run(process.execPath, '--test-reporter=spec', 'main.js', ...given)
 }

@@ -73,6 +73,7 @@ export const DIRECTORY_ORDER: Readonly<Record<string, readonly (string | readonl
     'reader/filtered-feed',
     'import',
     'execution',
+    'execution/migration',
     'execution/table-guard',
     'execution/lineage',
     'protocol',

@@ -180,7 +180,7 @@ test('runs a script that begins or ends a transaction of the connection', async 
 })
 
 test.each([
-  ['outside of', REBUILD],
+  ['after a pragma without', ['pragma foreign_keys = off', ...REBUILD, 'pragma foreign_keys = on']],
   ['by a script without', [REBUILD.join(';')]],
   ['within', ['begin', ...REBUILD, 'commit']],
 ])('keeps the children of a table that is rebuilt %s a transaction', async (_, statements) => {

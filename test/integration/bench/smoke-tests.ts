@@ -131,6 +131,7 @@ export const SMOKE_TESTS: Readonly<Record<string, SmokeTest>> = {
       ),
     },
   },
+  migrations: { results: each(['empty', 'populated'], ['p50Ms', 'ratioToEmpty']) },
   space: { results: { 'random updates': ['opsPerSecond', 'medianOfData', 'peakOfData'] } },
   vectors: {
     only: ['100 vectors'],

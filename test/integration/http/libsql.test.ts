@@ -59,17 +59,13 @@ describe('settings', () => {
     ['in a transaction', ['begin', DROP, 'commit']],
     ['in a batch', [transactionOf('select 1', DROP)]],
     ['in a script', [sequence(`select 1; ${DROP}`)]],
-    ['after a lone OFF', ['pragma foreign_keys = off', DROP, 'pragma foreign_keys = on']],
-  ])('DROP TABLE changes no child rows %s', async (name, requests) => {
-    const own = stream()
-    for (const request of requests) {
-      const [outcome] = await (name.includes('lone')
-        ? stream().run(request, CLOSE)
-        : own.run(request))
-      expect(outcome).toBe('ok')
-    }
-    await expect(count('parent')).rejects.toThrow('no such table')
-    expect(await count('child')).toBe(1)
+    [
+      'after an OFF that the transaction ignores',
+      ['begin', 'pragma foreign_keys = off', DROP, 'commit'],
+    ],
+  ])('DROP TABLE leaves no orphans %s', async (_, requests) => {
+    expect(JSON.stringify(await stream().send(...requests, CLOSE))).toContain('still reference it')
+    expect([await count('parent'), await count('child')]).toEqual([1, 1])
   })
 
   test('a batch with DROP TABLE reports an error at its step', async () => {
@@ -82,7 +78,7 @@ describe('settings', () => {
     await stream().run('pragma foreign_keys = off', CLOSE)
     for (const sql of ['delete from parent', 'replace into parent values (1, 1)']) {
       for (const requests of [[sql], [transactionOf(sql)], ['begin', sql, 'commit']])
-        expect(JSON.stringify(await stream().send(...requests))).toContain('on another stream')
+        expect(JSON.stringify(await stream().send(...requests))).toContain('only for itself')
     }
     const harmless = [
       'insert into parent values (2, 2)',
@@ -136,9 +132,9 @@ describe('settings', () => {
         'replace into parent (id) values (last_insert_rowid() - 8)',
       ],
     ]
-    for (const requests of ways) expect(await post(requests)).toContain('on another stream')
+    for (const requests of ways) expect(await post(requests)).toContain('only for itself')
     const together = await Promise.all(Array.from({ length: 20 }, () => post([DELETE])))
-    for (const text of together) expect(text).toContain('on another stream')
+    for (const text of together) expect(text).toContain('only for itself')
     expect(await count('child')).toBe(1)
 
     await post([DELETE], await fixture.tokenFor('write', 'main'))
@@ -170,17 +166,11 @@ describe('settings', () => {
     expect(outcomes[3]).toBe('70')
   })
 
-  test('foreign_keys is ignored within a transaction, but DROP TABLE keeps the children', async () => {
-    const statements = ['pragma foreign_keys = off', 'pragma foreign_keys', 'drop table parent']
-    expect(await stream().run('begin', ...statements, 'commit', CLOSE)).toEqual([
-      'ok',
-      'ok',
-      '1',
-      'ok',
-      'ok',
-      'ok',
-    ])
-    expect(await count('child')).toBe(1)
+  test('foreign_keys is ignored within a transaction', async () => {
+    const statements = ['pragma foreign_keys = off', 'pragma foreign_keys', 'delete from parent']
+    const outcomes = await stream().run('begin', ...statements, 'commit', CLOSE)
+    expect(outcomes).toEqual(['ok', 'ok', '1', 'ok', 'ok', 'ok'])
+    expect(await count('child')).toBe(0)
   })
 })
 

@@ -152,7 +152,7 @@ test('settings last for their request only', async () => {
   ]) {
     await text('/db/execute', ['pragma foreign_keys = on'])
     expect(await text('/db/execute', [off])).not.toContain('error')
-    expect(await text('/db/execute', ['delete from parent'])).toContain('on another stream')
+    expect(await text('/db/execute', ['delete from parent'])).toContain('only for itself')
   }
   await text('/db/execute', ['pragma foreign_keys = off; select 1', 'delete from parent'])
   expect([await count('parent'), await count('child')]).toEqual([0, 1])

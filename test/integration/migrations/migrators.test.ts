@@ -111,7 +111,9 @@ describe.each([
 
   test('fails for a new violation beside old ones', async () => {
     const db = await databaseWith(FAMILY + ORPHANS)
-    await expect(run(db, 'delete from parent where id = 2')).rejects.toMatchObject({
+    await expect(
+      run(db, 'pragma foreign_keys = off; delete from parent where id = 2'),
+    ).rejects.toMatchObject({
       code: 'CONSTRAINT_FOREIGNKEY',
       message: expect.stringContaining(
         'row 2 of child, which has no parent in parent (parent = 2)',
@@ -132,6 +134,13 @@ describe('Kysely without transactions', () => {
     )
     await db.execute('delete from pet')
     expect(await keysOf(db, 'child')).toEqual([1, 2])
+    expect(await db.query('select * from kysely_migration')).toEqual([])
+  })
+
+  test('commits no drop that leaves orphans while foreign keys are on', async () => {
+    const db = await databaseWith(FAMILY)
+    await expect(migrateKysely(db, `${ON} drop table parent`, true)).rejects.toThrow('cannot drop')
+    expect(await db.query('select * from parent')).toHaveLength(2)
     expect(await db.query('select * from kysely_migration')).toEqual([])
   })
 

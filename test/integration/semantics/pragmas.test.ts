@@ -269,7 +269,7 @@ describe.each<[string, (db: Database, statements: string[]) => Promise<unknown>]
     ['on', 'off', 'delete from parent', 0],
     ['off', 'on', 'delete from parent', 3],
     ['off', 'off', 'delete from parent', 3],
-    ['on', 'off', 'drop table parent', 3],
+    ['off', 'on', 'drop table parent', 3],
   ])('%s, then %s: %s leaves %i children', async (before, within, sql, children) => {
     const db = on.client.database(on.db.name)
     await on.run(db.execute(`pragma foreign_keys = ${before}`))

@@ -5,12 +5,16 @@ import { importFunctions, inspectFunctions } from '@quorumlite/node'
 import type { Connection } from '@quorumlite/sqlite'
 import {
   allowingQuotedStrings,
+  DroppedParents,
   firstTokens,
   libsqlHint,
   parseOnOff,
   parsePragma,
+  parseTableWrites,
   type Pragma,
   QuorumliteError,
+  replacesTable,
+  runQueries,
   shortenMessage,
   type SplitStatement,
 } from '@quorumlite/wire'
@@ -59,8 +63,9 @@ export async function scriptToFile(parts: string | Parts, functions?: string): P
 class LocalScript {
   readonly #connection: Connection
   readonly #pragmaNames: ReadonlySet<unknown>
-  #wereForeignKeysTurnedOff = false
   #hasForeignKeys = false
+  /** Set from the drop of a referenced table until its transaction has been checked. */
+  #dropped: { readonly parents: DroppedParents; last: SplitStatement } | undefined
 
   constructor(connection: Connection) {
     this.#connection = connection
@@ -80,6 +85,7 @@ class LocalScript {
     if (last) this.#run(last)
     if (!connection.autocommit)
       throw new QuorumliteError('SQL_ERROR', 'the script ends inside a transaction')
+    this.#checkDrops('')
     // A script that creates nothing is refused: a failed backup leaves such a file, and loading it
     // would delete everything.
     if (connection.cached('SELECT 1 FROM sqlite_schema').all().length > 0) return
@@ -90,8 +96,22 @@ class LocalScript {
   }
 
   #run(statement: SplitStatement): void {
+    this.#checkDrops(statement.text)
+    this.#attempt(statement, () => this.#execute(statement))
+  }
+
+  /** Checks a committed drop, unless the `next` statement completes its rebuild. */
+  #checkDrops(next: string): void {
+    if (!this.#dropped || !this.#connection.autocommit) return
+    const { parents, last } = this.#dropped
+    if (replacesTable(last.text, next)) return
+    this.#dropped = undefined
+    this.#attempt(last, () => runQueries(this.#connection, parents.check()))
+  }
+
+  #attempt(statement: SplitStatement, work: () => void): void {
     try {
-      this.#execute(statement)
+      work()
     } catch (cause) {
       if (!(cause instanceof Error)) throw cause
       const message = `the script failed at line ${statement.line}: ${shortenMessage(cause.message)}`
@@ -104,17 +124,29 @@ class LocalScript {
     }
   }
 
-  #execute({ text, verb }: SplitStatement): void {
+  #execute(statement: SplitStatement): void {
+    const { text, verb } = statement
     if (verb === '') refuseDotCommand(text)
     const pragma = verb === 'pragma' ? parsePragma(text) : undefined
     // These pragmas are not even compiled, because compiling already applies some of them.
     if (pragma && WITHOUT_EFFECT.has(pragma.name)) return
     if (pragma) this.#applyPragma(pragma)
-    const keepsChildren = verb === 'drop' && this.#wereForeignKeysTurnedOff
+    const keepsChildren = (verb === 'drop' || verb === 'alter') && this.#dropsParent(statement)
     if (keepsChildren) this.#connection.set('foreign_keys', false)
     // Most builds of SQLite accept strings in double quotes, and write them into their dumps.
     this.#connection.exec(pragma ? text : allowingQuotedStrings(text))
     if (keepsChildren) this.#connection.set('foreign_keys', this.#hasForeignKeys)
+  }
+
+  /** Notes a schema change. Returns whether it drops a referenced table with foreign keys on. */
+  #dropsParent(statement: SplitStatement): boolean {
+    const [write] = parseTableWrites(statement.text)
+    if (write?.kind === 'rename') this.#dropped?.parents.noteRename(write.table, write.to)
+    if (write?.kind !== 'drop' || !this.#hasForeignKeys) return false
+    const parents = this.#dropped?.parents ?? new DroppedParents()
+    if (!runQueries(this.#connection, parents.noteDrop(write.table))) return false
+    this.#dropped = { parents, last: statement }
+    return true
   }
 
   #applyPragma({ name, value }: Pragma): void {
@@ -136,7 +168,6 @@ class LocalScript {
     const isOn = parseOnOff(value)
     if (isOn === undefined) throw refusedValue('ON or OFF')
     this.#hasForeignKeys = isOn
-    this.#wereForeignKeysTurnedOff ||= !this.#hasForeignKeys
     this.#connection.set('foreign_keys', this.#hasForeignKeys)
   }
 }

@@ -1,5 +1,5 @@
 import { parseStatement } from '@quorumlite/client/internal'
-import { QuorumliteError, type SplitStatement } from '@quorumlite/wire'
+import { QuorumliteError, replacesTable, type SplitStatement } from '@quorumlite/wire'
 import type { CommandStreams } from '../command-types.ts'
 import { ScriptSplitter } from '../load/script-splitter.ts'
 import { describeError } from './describe-error.ts'
@@ -52,6 +52,11 @@ class Shell {
   readonly #series: WriteSeries
   /** Aborts the running statement or dot command. */
   #running: AbortController | undefined
+  /**
+   * A DROP of a script, which waits for the next statement. If that completes a rebuild, they run as one
+   * transaction, because the drop alone would leave orphans.
+   */
+  #drop: SplitStatement | undefined
   #hasEnded = false
   #lineNumber = 0
   readonly #onSignal = (): void => this.#end()
@@ -125,7 +130,7 @@ class Shell {
     if (!this.#splitter.isPending && /^\s*[.\\]/.test(line)) {
       // The splitter counts lines, too.
       this.#splitter.push('\n')
-      if (!(await this.#flush())) return false
+      if (!(await this.#flush()) || !(await this.#runDrop())) return false
       const context = {
         session: this.#session,
         output: this.#output,
@@ -138,12 +143,34 @@ class Shell {
     }
     for (const statement of this.#splitter.push(`${line}\n`)) {
       if (this.#hasEnded) return false
+      const endsRebuild = this.#endsRebuild(statement)
+      if (this.#drop && !(await this.#runDrop(endsRebuild ? statement : undefined))) return false
+      if (endsRebuild) continue
       const isAdded = this.#mayJoinWrites && this.#series.add(statement)
       if ((!isAdded || this.#series.isFull) && !(await this.#flush())) return false
-      if (!isAdded && (this.#hasEnded || !(await this.#runStatement(statement)))) return false
+      if (this.#mayBeginRebuild(statement)) this.#drop = statement
+      else if (!isAdded && (this.#hasEnded || !(await this.#runStatement(statement)))) return false
     }
-    // No statement waits for further input, which may depend on its outcome.
+    // No write of rows waits for further input, which may depend on its outcome.
     return this.#input.hasLine || this.#flush()
+  }
+
+  #mayBeginRebuild({ verb }: SplitStatement): boolean {
+    if (verb !== 'drop' || this.#input.isInteractive) return false
+    return this.#session.sql.hasForeignKeys && this.#session.transactionState === 'none'
+  }
+
+  #endsRebuild(next: SplitStatement | undefined): boolean {
+    return Boolean(this.#drop && next && replacesTable(this.#drop.text, next.text))
+  }
+
+  /** Runs the waiting DROP, if there is one, together with `rename`. Returns false after an error. */
+  async #runDrop(rename?: SplitStatement): Promise<boolean> {
+    const drop = this.#drop
+    this.#drop = undefined
+    if (!drop) return true
+    // The line break ends a comment at the end of the statement.
+    return this.#runStatement(rename ? { ...drop, text: `${drop.text}\n;${rename.text}` } : drop)
   }
 
   get #mayJoinWrites(): boolean {
@@ -178,8 +205,10 @@ class Shell {
       return true
     }
     let last: SplitStatement | undefined
-    if (!(await this.#attempt(async () => void (last = this.#splitter.end())))) return false
-    if (last && !(await this.#runStatement(last))) return false
+    const isComplete = await this.#attempt(async () => void (last = this.#splitter.end()))
+    const endsRebuild = this.#endsRebuild(last)
+    if (!(await this.#runDrop(endsRebuild ? last : undefined)) || !isComplete) return false
+    if (last && !endsRebuild && !(await this.#runStatement(last))) return false
     if (!(await this.#commitHeld())) return false
     return this.#session.transactionState === 'none'
   }

@@ -39,12 +39,6 @@ export function forwarding(client: Client, forwardedFor: string): Client {
   return asRemote(client).forwarding(forwardedFor)
 }
 
-/** The client behind a view of `forwarding`. Any other client is returned as it is. */
-export function sharedClientOf(client: Client): Client {
-  const context = RemoteDatabase.contextOf(client)
-  return (context && RemoteClient.ownerOf(context)) ?? client
-}
-
 /** As `RemoteClient.listForJob`. */
 export function listForJob(client: Client, job: JobListing): Promise<readonly DatabaseInfo[]> {
   if (client instanceof RemoteClient) return client.listForJob(job)
@@ -115,13 +109,14 @@ export function originOf(database: Database): DatabaseOrigin {
 /** Tells the leader of a database about a `PRAGMA foreign_keys`. For @quorumlite/http. */
 export async function reportForeignKeys(
   database: Database,
-  report: { readonly isOff: boolean; readonly isRepeated: boolean },
+  isOff: boolean,
   options: OperationOptions,
 ): Promise<void> {
   const context = RemoteDatabase.contextOf(database)
   assert(context, 'the database must come from connect()')
   const { clock, calls, timeoutMs } = context
-  const body = { kind: 'reportForeignKeys', value: { ...report, database: database.name } } as const
+  const value = { database: database.name, isOff, isRepeated: false }
+  const body = { kind: 'reportForeignKeys', value } as const
   using deadline = new Deadline({ clock, timeoutMs, ...options, parent: calls.callParent(true) })
   await routeCall(context, database.name, {}, deadline, (cluster) =>
     RemoteClient.ownerOf(cluster)!.requestLeader(body, 'done', options),

@@ -58,7 +58,6 @@ export {
   nodeRequestsOf,
   originOf,
   reportForeignKeys,
-  sharedClientOf,
   usesSeveralDatabases,
 } from './client-internals.ts'
 export { fleetStateOf, reachesFleet, requireAllDatabases } from './fleet.ts'
@@ -105,4 +104,9 @@ export {
   parseStatement,
   type SettingChange,
 } from './sql-text/parse-sql.ts'
-export { HandleSettings, keepingForeignKeys } from './sql-text/handle-settings.ts'
+export {
+  HandleSettings,
+  keepingForeignKeys,
+  settingsAfterScript,
+  settingsIn,
+} from './sql-text/handle-settings.ts'

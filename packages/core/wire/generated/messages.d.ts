@@ -443,10 +443,12 @@ export interface Statement {
    */
   readonly inputs?: StatementInputs | undefined
   /**
-   * Set by the leader. From this statement on, its transaction may not change rows through a foreign
-   * key action.
+   * From this statement on, its transaction may not change rows through a foreign key action, until
+   * it sets `foreignKeys`.
    */
   readonly refusesActions?: boolean | undefined
+  /** Set by the leader. From this statement on, DROP TABLE behaves as if foreign keys were off. */
+  readonly allowsOrphaningDrops?: boolean | undefined
 }
 
 export declare const Statement: MessageCodec<Statement>
@@ -607,11 +609,11 @@ export interface ClaimRequest {
 
 export declare const ClaimRequest: MessageCodec<ClaimRequest>
 
-/** A gateway tells the leader whether its token believes that foreign keys are off on all streams. */
+/** A gateway tells the leader that its token has left foreign keys off, or has turned them on. */
 export interface ForeignKeysReport {
   readonly database: string
   readonly isOff: boolean
-  /** The report is ignored if this leader already has one, which may be newer. */
+  /** Set by gateways of protocol 8 for a report that they have sent before, which is ignored. */
   readonly isRepeated: boolean
 }
 
@@ -2556,9 +2558,19 @@ export interface EntryPayloadAlternatives {
   readonly eraseResults: EraseResults
   readonly changeFleet: ChangeFleet
   readonly claimRequest: RequestClaim
+  readonly reportForeignKeys: ForeignKeysOfToken
 }
 
 export declare const EntryPayload: MessageCodec<EntryPayload>
+
+/** Whether a token's gateway clients have left foreign keys off in a database. */
+export interface ForeignKeysOfToken {
+  readonly database: number
+  readonly token: string
+  readonly isOff: boolean
+}
+
+export declare const ForeignKeysOfToken: MessageCodec<ForeignKeysOfToken>
 
 /** Identifies a write. Session 0 is for internal commands, whose results are not stored. */
 export interface RequestKey {
@@ -3004,6 +3016,7 @@ export interface ReplicatedState {
   readonly fleet?: FleetState | undefined
   /** The latest claims, grouped by token. Tokens and their claims are ordered by age. */
   readonly requestClaims?: readonly RequestClaim[] | undefined
+  readonly foreignKeysLeftOff?: readonly ForeignKeysOfToken[] | undefined
 }
 
 export declare const ReplicatedState: MessageCodec<ReplicatedState>

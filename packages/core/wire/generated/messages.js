@@ -2161,6 +2161,8 @@ export const Statement = {
     if (m.isCounted != null && m.isCounted !== false) w.uint32(56).bool(m.isCounted)
     if (m.rowsBytesMax != null && m.rowsBytesMax !== 0) w.uint32(120).uint32(m.rowsBytesMax)
     if (m.refusesActions != null && m.refusesActions !== false) w.uint32(128).bool(m.refusesActions)
+    if (m.allowsOrphaningDrops != null && m.allowsOrphaningDrops !== false)
+      w.uint32(320).bool(m.allowsOrphaningDrops)
 
     return w
   },
@@ -2231,6 +2233,12 @@ export const Statement = {
           if (u !== 0) break
           if ((v = r.bool())) m.refusesActions = v
           else delete m.refusesActions
+          continue
+        }
+        case 40: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.allowsOrphaningDrops = v
+          else delete m.allowsOrphaningDrops
           continue
         }
       }
@@ -13856,6 +13864,8 @@ export const EntryPayload = {
       EraseResults.encode(m.body.value, w.uint32(3202).fork(), q + 1).ldelim()
     if (m.body.kind === 'changeFleet')
       ChangeFleet.encode(m.body.value, w.uint32(3362).fork(), q + 1).ldelim()
+    if (m.body.kind === 'reportForeignKeys')
+      ForeignKeysOfToken.encode(m.body.value, w.uint32(3522).fork(), q + 1).ldelim()
     if (m.body.kind === 'claimRequest')
       RequestClaim.encode(m.body.value, w.uint32(4242).fork(), q + 1).ldelim()
 
@@ -14116,6 +14126,76 @@ export const EntryPayload = {
             m.body?.kind === 'claimRequest' ? m.body.value : undefined,
           )
           m.body = { kind: 'claimRequest', value }
+          continue
+        }
+        case 440: {
+          if (u !== 2) break
+          const value = ForeignKeysOfToken.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'reportForeignKeys' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'reportForeignKeys', value }
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const ForeignKeysOfToken = {
+  create: () => ({ database: 0, token: '', isOff: false }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== 0) w.uint32(8).uint64(m.database)
+    if (m.token != null && m.token !== '') w.uint32(18).string(m.token)
+    if (m.isOff != null && m.isOff !== false) w.uint32(24).bool(m.isOff)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ForeignKeysOfToken.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.database = v
+          else m.database = 0
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.token = v
+          else m.token = ''
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isOff = v
+          else m.isOff = false
           continue
         }
       }
@@ -16101,6 +16181,10 @@ export const ReplicatedState = {
         TermStart.encode(m.termStarts[i], w.uint32(2730).fork(), q + 1).ldelim()
     }
     if (m.fleet != null) FleetState.encode(m.fleet, w.uint32(3362).fork(), q + 1).ldelim()
+    if (m.foreignKeysLeftOff != null && m.foreignKeysLeftOff.length) {
+      for (var i = 0; i < m.foreignKeysLeftOff.length; ++i)
+        ForeignKeysOfToken.encode(m.foreignKeysLeftOff[i], w.uint32(3522).fork(), q + 1).ldelim()
+    }
     if (m.requestClaims != null && m.requestClaims.length) {
       for (var i = 0; i < m.requestClaims.length; ++i)
         RequestClaim.encode(m.requestClaims[i], w.uint32(4242).fork(), q + 1).ldelim()
@@ -16287,6 +16371,12 @@ export const ReplicatedState = {
           if (u !== 2) break
           if (!(m.requestClaims && m.requestClaims.length)) m.requestClaims = []
           m.requestClaims.push(RequestClaim.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 440: {
+          if (u !== 2) break
+          if (!(m.foreignKeysLeftOff && m.foreignKeysLeftOff.length)) m.foreignKeysLeftOff = []
+          m.foreignKeysLeftOff.push(ForeignKeysOfToken.decode(r, r.size(), undefined, q + 1))
           continue
         }
       }

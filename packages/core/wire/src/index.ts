@@ -109,7 +109,20 @@ export { OneTimeStream } from './collections/one-time-stream.ts'
 export { SequentialIdMap } from './collections/sequential-id-map.ts'
 export * from './sql/change-format.ts'
 export * from './sql/feed-queries.ts'
-export * from './sql/foreign-key-check.ts'
+export { DroppedParents } from './sql/dropped-parents.ts'
+export {
+  findNewFault,
+  type ForeignKey,
+  type ForeignKeyFaults,
+  hasFaults,
+  type Queries,
+  readForeignKeyFaults,
+  readForeignKeys,
+  readParentColumns,
+  runQueries,
+} from './sql/foreign-key-check.ts'
+export { MigrationWrites } from './sql/migration-writes.ts'
+export { parseTableWrites, replacesTable, type TableWrite } from './sql/table-writes.ts'
 export { groupedTokens, splitDefinition } from './sql/grouped-tokens.ts'
 export * from './sql/internal-statements.ts'
 export * from './sql/node-overrides.ts'

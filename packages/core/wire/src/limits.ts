@@ -281,6 +281,3 @@ export const CLUSTER_FAMILY_BYTES = 8
  * timeline cannot receive the results of a client of the new one.
  */
 export const TIMELINE_GAP: number = 2 ** 32
-
-/** How long a gateway client's unused `PRAGMA foreign_keys = OFF` keeps its writes from cascading. */
-export const UNUSED_PRAGMA_MS = 60_000

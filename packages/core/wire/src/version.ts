@@ -47,6 +47,9 @@ export const TABLE_GRANTS_VERSION = 7
 /** From this cluster version on, revocations are stored, and there is the `write-data` role. */
 export const REVOCATIONS_VERSION = 8
 
+/** From this cluster version on, the state has the tokens that have left foreign keys off. */
+export const FOREIGN_KEY_REPORTS_VERSION = 8
+
 /** The highest cluster version of this code. */
 export const CLUSTER_VERSION: number = CLUSTER_FORMATS.length - 1
 

@@ -1,11 +1,13 @@
 import type { Database, OperationOptions, StatementInput } from '@quorumlite/client'
 import { mayBeCommitted, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import {
+  FOREIGN_KEYS_UNSET,
   isDoubleQuotedString,
   type NodeOverride,
   overridesPragma,
   QuorumliteError,
   shortenMessage,
+  SKIPPED_ACTION,
 } from '@quorumlite/wire'
 import { END_DROP_CHECK, mayDrop, notingDrops, START_DROP_CHECK } from './drop-check.ts'
 import { expandAlterColumn } from './expand-alter-column.ts'
@@ -32,6 +34,8 @@ export interface PendingMigration extends Migration {
    */
   readonly overtakenBy?: string | undefined
   readonly nodeOverrides?: readonly NodeOverride[]
+  /** The value of `foreign_keys` with which an override lets the migration begin. */
+  readonly foreignKeys?: boolean | undefined
 }
 
 /** A statement of a batch, and what it does for its migration. */
@@ -49,7 +53,7 @@ const REPAIRABLE = /^(foreign key|rebuilding table)/i
  * Restores the settings with which a node begins a migration. It runs between the migrations of one
  * batch.
  */
-const INITIAL_SETTINGS = `PRAGMA foreign_keys = OFF; PRAGMA defer_foreign_keys = ON;
+const INITIAL_SETTINGS = `${FOREIGN_KEYS_UNSET}; PRAGMA defer_foreign_keys = ON;
   PRAGMA legacy_alter_table = OFF; PRAGMA recursive_triggers = OFF`
 /**
  * This statement ends the batch, because a node refuses a batch that ends with a PRAGMA setting.
@@ -101,7 +105,8 @@ export async function applyMigration(
       }
       const failed = step?.migration === first ? step.part : undefined
       const where = failed ? locate(first.sql, failed) : ''
-      firstFailure ??= explained(first, `failed${where}`, error)
+      const cause = statementIndex < 0 ? withForeignKeyOverrides(error, first) : error
+      firstFailure ??= explained(first, `failed${where}`, cause)
       const failedCheck = statementIndex < 0 && REPAIRABLE.test(error.message)
       if (failedCheck && count < pending.length) continue
       throw firstFailure
@@ -156,6 +161,7 @@ function toSteps(
       statement,
     })
     const { parts } = scripts[i]!
+    const { foreignKeys } = migration
     const isChecked = migration.overtakenBy !== undefined && parts.some(({ sql }) => mayDrop(sql))
     const { nodeOverrides = [] } = migration
     const override = (list: readonly NodeOverride[]): Step[] =>
@@ -163,6 +169,7 @@ function toSteps(
     return [
       step('setup', i === 0 ? createTable : INITIAL_SETTINGS),
       ...migration.inserts.map((insert) => step('record', insert)),
+      ...(foreignKeys === undefined ? [] : [step('setup', `PRAGMA foreign_keys = ${foreignKeys}`)]),
       ...(isChecked ? [step('setup', START_DROP_CHECK)] : []),
       ...override(nodeOverrides),
       ...parts.map((part) => ({ ...step(isChecked ? 'checkedScript' : 'script', part.sql), part })),
@@ -194,6 +201,17 @@ function lateDrop(migration: PendingMigration, loss: string): QuorumliteError {
   const message = `migration ${migration.name} would drop or rebuild ${loss}, but the newer migration ${migration.overtakenBy} is already applied`
   const hint = `If no database has applied it, update it for the current schema and make it the newest migration. If it loses nothing that newer migrations added, ${passOverride(migration, 'allow-drop')}.`
   return new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
+}
+
+/** Adds the overrides to the hint of a failed commit, if they may settle it. */
+function withForeignKeyOverrides(error: QuorumliteError, migration: Migration): QuorumliteError {
+  const { code, message, details } = error
+  if (code !== 'CONSTRAINT_FOREIGNKEY' && !message.startsWith(SKIPPED_ACTION)) return error
+  const [on, off] = (['foreign-keys-on', 'foreign-keys-off'] as const).map((override) =>
+    passOverride(migration, override),
+  )
+  const hint = `${error.hint} If the migration cannot be edited, ${on} to begin it with foreign keys on, or ${off} to begin it with them off.`
+  return new QuorumliteError(code, message, { cause: error, hint, details })
 }
 
 async function vacuum(

@@ -3,7 +3,7 @@
 
 import type { Database, OperationOptions, StatementInput, Transaction } from '@quorumlite/client'
 import { alterColumn, type ParsedSql, parseScript } from '@quorumlite/client/internal'
-import { QuorumliteError, quoteText } from '@quorumlite/wire'
+import { FOREIGN_KEYS_UNSET, QuorumliteError, quoteText } from '@quorumlite/wire'
 
 /** The stored text of an index includes the line break that separates it from the next statement. */
 const SCHEMA_SUMMARY = `SELECT count(*) || ' ' || total(length(rtrim(sql, char(10)))) AS summary
@@ -64,6 +64,8 @@ export async function expandAlterColumn(
 class Rehearsal {
   readonly #tx: Transaction
   #hasForeignKeys = false
+  /** The last pragma that has set `foreign_keys`, which a rebuild must leave in force. */
+  #pragma: string = FOREIGN_KEYS_UNSET
 
   constructor(tx: Transaction) {
     this.#tx = tx
@@ -73,8 +75,10 @@ class Rehearsal {
   async run(script: string): Promise<string> {
     const texts: string[] = []
     for (const parsed of parseScript(script)) {
-      if (parsed.kind === 'setting' && parsed.name === 'foreign_keys')
+      if (parsed.kind === 'setting' && parsed.name === 'foreign_keys') {
         this.#hasForeignKeys = parsed.on
+        this.#pragma = parsed.sql
+      }
       if (parsed.kind === 'alterColumn') texts.push(...(await this.#rebuild(parsed.sql)))
       else {
         await this.#tx.execute(IN_TRANSACTION[parsed.kind] ?? parsed.sql)
@@ -90,6 +94,6 @@ class Rehearsal {
     const check = `CREATE TABLE ${CHECK_TABLE} (summary CONSTRAINT "the schema was changed by another client" CHECK (summary = ${quoteText(schema!.summary)}));
       INSERT INTO ${CHECK_TABLE} ${SCHEMA_SUMMARY}; DROP TABLE ${CHECK_TABLE}`
     const steps = await alterColumn(this.#tx, sql, this.#hasForeignKeys)
-    return [check, ...steps]
+    return [check, ...steps, this.#pragma]
   }
 }

@@ -22,7 +22,7 @@ import {
 } from './migration-records.ts'
 import { DRIZZLE_TABLE, ormTableOf, readAppliedByOrm } from './orm-records.ts'
 import { readAppliedByOtherTool } from './other-tool-records.ts'
-import { type MigrationOverrides, OVERRIDES_RULE } from './overrides.ts'
+import { initialForeignKeys, type MigrationOverrides, OVERRIDES_RULE } from './overrides.ts'
 import { upSection } from './up-section.ts'
 
 /** Migrations begin to share commits after this many have succeeded in a row. */
@@ -156,9 +156,10 @@ export async function applyMissing(
     const ofOrm = orm?.insert([migration], hasBaseline ? 'ignore' : 'abort')
     const inserts = ofOrm ? [insert, ofOrm] : [insert]
     const overtakenBy = migration.overrides.includes('allow-drop') ? undefined : late.get(migration)
+    const foreignKeys = initialForeignKeys(name, migration.overrides)
     const nodeOverrides = migration.overrides.filter(isNodeOverride)
     const sql = upSection(migration)
-    return { name, sql, inserts, doubleQuotedStrings, overtakenBy, nodeOverrides }
+    return { name, sql, inserts, doubleQuotedStrings, overtakenBy, nodeOverrides, foreignKeys }
   }
   let batches = pending.map(toBatch)
   let successes = 0

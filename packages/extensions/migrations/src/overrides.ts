@@ -1,9 +1,22 @@
 // An applied migration cannot be edited, yet it must still run on new databases. So the caller can
 // override each refusal for one migration: docs/reference/migrations.md#overriding-a-refusal
 
-import { NODE_OVERRIDES, type OptionRule, overrideAdvice, rule } from '@quorumlite/wire'
+import {
+  NODE_OVERRIDES,
+  type OptionRule,
+  overrideAdvice,
+  QuorumliteError,
+  rule,
+} from '@quorumlite/wire'
 
-const OWN_OVERRIDES = ['allow-drop', 'ignore-directives', 'run-all', 'skip-ambiguous'] as const
+const OWN_OVERRIDES = [
+  'allow-drop',
+  'foreign-keys-off',
+  'foreign-keys-on',
+  'ignore-directives',
+  'run-all',
+  'skip-ambiguous',
+] as const
 
 export const OVERRIDES: readonly Override[] = [...OWN_OVERRIDES, ...NODE_OVERRIDES].toSorted()
 
@@ -21,6 +34,18 @@ export const OVERRIDES_RULE: OptionRule = rule.where(
 
 export function isOverride(value: unknown): value is Override {
   return OVERRIDES.includes(value as Override)
+}
+
+/**
+ * Returns the value of `foreign_keys` with which the overrides of a migration let it begin.
+ *
+ * @throws QuorumliteError INVALID_MIGRATIONS if they contradict each other
+ */
+export function initialForeignKeys(name: string, list: readonly Override[]): boolean | undefined {
+  const [isOn, isOff] = [list.includes('foreign-keys-on'), list.includes('foreign-keys-off')]
+  if (!isOn || !isOff) return isOn || isOff ? isOn : undefined
+  const message = `migration ${name} has both the overrides foreign-keys-on and foreign-keys-off`
+  throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint: 'Remove one of them.' })
 }
 
 /** The end of a hint: the option and the flag that apply an override to a migration. */

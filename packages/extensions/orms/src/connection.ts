@@ -2,12 +2,15 @@ import type { Database } from '@quorumlite/client'
 import {
   beginsConcurrent,
   checkDatabase,
+  type HandleSettings,
   NO_RESULT,
   type ParsedSql,
   parseScript,
   parseSql,
   type RunResult,
   type SettingChange,
+  settingsAfterScript,
+  settingsIn,
   SqlSession,
   TransactionGuard,
   usesSeveralDatabases,
@@ -42,9 +45,13 @@ export interface Target {
   /** Whether the statements of Sequelize's table rebuilds are recognized and made atomic. */
   readonly hasSequelizeRebuilds?: boolean
   /**
-   * Set if the connections stand in for node-sqlite3 connections. They then use its defaults, and
-   * DROP TABLE checks foreign keys if they are on.
+   * Whether each statement outside a transaction uses and changes the settings of the tool. Otherwise
+   * the adapter decides when a connection does, with `adoptSettings` and `shareSettings`.
    */
+  readonly sharesSettings?: boolean
+  /** A pragma that the tool sends first on each connection. It must not undo the tool's settings. */
+  readonly openingSql?: string
+  /** Set if the connections stand in for node-sqlite3 connections. They then use its defaults. */
   readonly emulatesSqlite3?: boolean
   /** Whether writes are refused. Each transaction is then a read-only one. */
   readonly isReadOnly?: boolean
@@ -73,18 +80,22 @@ export class Connection {
   #lastCall: Promise<unknown> = Promise.resolve()
   #queuedCount = 0
   #isClosed = false
+  #isUsed = false
+  #sharesSettings: boolean
   /** Marks the code of the open transaction, until the tool sends its COMMIT or ROLLBACK. */
   #guard: TransactionGuard | undefined
 
-  constructor(target: Target, settings: readonly SettingChange[] = []) {
+  constructor(target: Target) {
     this.#target = target
-    this.#session = this.#createSession(target.emulatesSqlite3 ? FOREIGN_KEYS_OFF : settings)
+    this.#sharesSettings = target.sharesSettings ?? false
+    this.#session = this.#createSession(target.emulatesSqlite3 ? FOREIGN_KEYS_OFF : [])
     if (target.hasSequelizeRebuilds)
       this.#rebuilds = new SequelizeRebuilds(target.database, (sql) => this.#run(parseSql(sql), []))
   }
 
-  get settings(): readonly SettingChange[] {
-    return this.#session.settings
+  /** The settings of the tool, which all of its connections have in common. */
+  get sharedSettings(): HandleSettings {
+    return settingsIn(this.#target.options)!
   }
 
   get isInTransaction(): boolean {
@@ -93,6 +104,9 @@ export class Connection {
 
   /** Runs a statement or a script after the earlier ones. */
   run(parsed: ParsedSql, params: SqlParameters = []): Promise<RunResult<object>> {
+    const isOpening = !this.#isUsed && parsed.sql === this.#target.openingSql
+    this.#isUsed = true
+    if (isOpening) return Promise.resolve({ ...NO_RESULT, rows: [] })
     if (parsed.kind === 'commit' || parsed.kind === 'rollback') this.#releaseGuard()
     const run = (): Promise<RunResult<object>> => this.#run(this.#translate(parsed), params)
     if (!this.#rebuilds || this.isInTransaction || MigrationScope.current(this.#target.database))
@@ -117,6 +131,31 @@ export class Connection {
     })
   }
 
+  /**
+   * Replaces the settings of this connection with those of the tool, after the queued statements. The
+   * settings of a tool's first connection become those of the tool instead.
+   */
+  async adoptSettings(isFirst: boolean): Promise<void> {
+    await this.#lastCall
+    const shared = this.sharedSettings.changed
+    const own = this.#session.settings
+    if (!isFirst) return this.#session.replaceSettings(shared)
+    const lacks = (list: readonly SettingChange[]) => (change: SettingChange) =>
+      !list.some(({ name }) => name === change.name)
+    const undone = shared.filter(lacks(own)).map(({ name, on }) => ({ name, on: !on }))
+    this.sharedSettings.remember([...undone, ...own.filter(lacks(shared))])
+  }
+
+  /** Applies the settings in `sql`, which has run, to the tool, unless a transaction or migration ran it. */
+  shareSettings(sql: string): void {
+    if (!MigrationScope.current(this.#target.database)) this.#share(sql)
+  }
+
+  /** While `isOwn`, this connection has settings of its own. Only for a target that shares them. */
+  setOwnSettings(isOwn: boolean): void {
+    this.#sharesSettings = !isOwn
+  }
+
   /** Compiles a statement after the earlier ones, and rejects with its error. Runs nothing. */
   async check(parsed: ParsedSql): Promise<void> {
     // The session does not see the tables that a migration has created so far.
@@ -133,6 +172,10 @@ export class Connection {
     this.#releaseGuard()
     await this.#lastCall
     this.#session.close()
+  }
+
+  #share(sql: string): void {
+    if (!this.isInTransaction) this.sharedSettings.remember(settingsAfterScript(sql))
   }
 
   #releaseGuard(): void {
@@ -174,9 +217,16 @@ export class Connection {
     return new Promise((resolve) => {
       this.#lastCall = this.#lastCall.then(async () => {
         this.#queuedCount--
+        const shares = this.#sharesSettings && !this.isInTransaction
+        if (shares) this.#session.replaceSettings(this.sharedSettings.changed)
         if (this.#mayOverlap(parsed))
-          return resolve(this.#createSession(this.settings).run({ parsed, params }))
-        const result = this.#runSteps(parsed, params)
+          return resolve(this.#createSession(this.#session.settings).run({ parsed, params }))
+        let result = this.#runSteps(parsed, params)
+        if (shares && (parsed.kind === 'setting' || parsed.kind === 'script'))
+          result = result.then((value) => {
+            this.#share(parsed.sql)
+            return value
+          })
         resolve(result)
         await result.catch(() => undefined)
       })
@@ -185,7 +235,7 @@ export class Connection {
 
   #mayOverlap({ kind, verb }: ParsedSql): boolean {
     if (!this.#target.allowsOverlap || !this.#session.isAutocommit) return false
-    if (this.settings.some(({ name }) => name === 'defer_foreign_keys')) return false
+    if (this.#session.settings.some(({ name }) => name === 'defer_foreign_keys')) return false
     return kind === 'read' || (kind === 'write' && verb === undefined)
   }
 
@@ -230,8 +280,6 @@ export class Connection {
       statementOptions: options,
       beginOptions: options,
       settings,
-      // Knex and Sequelize rebuild a table while foreign keys are on, which would empty its children.
-      keepsChildRows: !emulatesSqlite3,
       yieldsWhileReading: emulatesSqlite3,
       // The caller's last write may have used another connection. With these unknown values,
       // last_insert_rowid() is refused instead of being 0.

@@ -16,6 +16,8 @@ export interface KnexOptions {
 
 /** Connections cost nothing, and writes can only share a commit if they are sent at the same time. */
 const CONNECTIONS_MAX = 100
+/** The drivers of the instances that have taken a connection from their pool. */
+const USED_DRIVERS = new WeakSet<Sqlite3Module>()
 
 /**
  * Returns options that configure Knex 3 to use `database`. `createKnex` is the default export of
@@ -30,13 +32,30 @@ export function knexOptions(
   database: Database,
   options: AdapterOptions = {},
 ): KnexOptions {
-  const target = toTarget(database, options)
-  const sqlite3 = createModule(() => target)
+  // This checks the arguments before Knex does anything with them.
+  toTarget(database, options)
   // Without a connection, Knex loads no driver and opens no pool.
   const { client } = createKnex({ client: 'sqlite3', useNullAsDefault: true }) as { client: object }
   class QuorumliteClient extends (client.constructor as new () => KnexClient) {
+    /** Knex calls this once for each instance, so each has its own settings. */
     _driver(): Sqlite3Module {
-      return sqlite3
+      const target = toTarget(database, options)
+      return createModule(() => target)
+    }
+
+    /** The settings that `pool.afterCreate` has made count only once, as with SQLite's one connection. */
+    override async acquireConnection(): Promise<object> {
+      const handle = await super.acquireConnection()
+      const isFirst = !USED_DRIVERS.has(this.driver)
+      USED_DRIVERS.add(this.driver)
+      await connectionOf(handle).adoptSettings(isFirst)
+      return handle
+    }
+
+    override runner(builder: KnexBuilder): KnexRunner {
+      const runner = super.runner(builder)
+      if (!builder._connection) sharePragmas(runner)
+      return runner
     }
 
     override transaction(work: Work, ...rest: unknown[]): KnexTransaction {
@@ -63,7 +82,27 @@ export function knexOptions(
 
 type Work = (trx: unknown) => unknown
 
+interface KnexBuilder {
+  /** Set by `builder.connection()`. */
+  readonly _connection?: object
+}
+
+interface KnexRunner {
+  readonly connection: object
+  query: (statement: KnexStatement) => Promise<unknown>
+  queryArray: (statements: readonly KnexStatement[]) => Promise<unknown>
+}
+
+interface KnexStatement {
+  readonly sql?: string
+  /** Set for a table rebuild. */
+  readonly statementsProducer?: unknown
+}
+
 interface KnexClient {
+  readonly driver: Sqlite3Module
+  acquireConnection(): Promise<object>
+  runner(builder: KnexBuilder): KnexRunner
   transaction(work: Work, ...rest: unknown[]): KnexTransaction
 }
 
@@ -74,6 +113,25 @@ interface KnexTransaction {
   begin: (handle: object) => Promise<unknown>
   commit: (this: KnexTransaction, ...args: unknown[]) => Promise<unknown>
   _rejecter: (error: unknown) => void
+}
+
+/**
+ * Lets the pragmas of a query apply to the whole pool. Those that Knex sends around a rebuild stay on
+ * their connection: they either name it, or belong to a `statementsProducer`.
+ */
+function sharePragmas(runner: KnexRunner): void {
+  const [query, queryArray] = [runner.query.bind(runner), runner.queryArray.bind(runner)]
+  let isRebuilding = false
+  runner.query = async (statement) => {
+    const result = await query(statement)
+    if (statement.sql && !isRebuilding) connectionOf(runner.connection).shareSettings(statement.sql)
+    return result
+  }
+  runner.queryArray = (statements) => {
+    if (statements.length !== 1 || !statements[0]!.statementsProducer) return queryArray(statements)
+    isRebuilding = true
+    return queryArray(statements).finally(() => (isRebuilding = false))
+  }
 }
 
 /**

@@ -22,6 +22,7 @@ export interface SequelizeOptions {
 }
 
 interface SequelizeInternals {
+  readonly options: { readonly foreignKeys?: boolean }
   /** `_cls` is set by `useCLS()`, with which queries find their transaction by themselves. */
   readonly constructor: { readonly _cls?: { get(name: string): unknown } }
   getQueryInterface(): Record<(typeof REBUILDING)[number], (...args: unknown[]) => Promise<unknown>>
@@ -34,11 +35,13 @@ interface SequelizeTransaction {
 }
 
 interface SequelizeQuery {
+  readonly connection: object
   readonly options: { readonly transaction?: SequelizeTransaction | null }
   run: (sql: string, parameters: unknown) => Promise<unknown>
 }
 
 const ADAPTED = new WeakSet<SequelizeInternals>()
+const WITHOUT_FOREIGN_KEYS = new WeakSet<SequelizeInternals>()
 
 /** The methods of the query interface that copy a table, drop it and create it again. */
 const REBUILDING = [
@@ -61,15 +64,19 @@ export function sequelizeOptions(
   database: Database,
   options: AdapterOptions = {},
 ): SequelizeOptions {
-  const target = {
-    ...toTarget(database, options),
-    allowsOverlap: true,
-    hasSequelizeRebuilds: true,
+  const createDialectModule = (): Sqlite3Module => {
+    const target = {
+      ...toTarget(database, options),
+      allowsOverlap: true,
+      hasSequelizeRebuilds: true,
+      sharesSettings: true,
+      openingSql: 'PRAGMA FOREIGN_KEYS=ON',
+    }
+    return createModule(() => target)
   }
-  const dialectModule = createModule(() => target)
   // With the default storage, `:memory:`, all transactions would share one connection. With the
   // default mode, Sequelize would create the directory of the file, synchronously.
-  const dialectOptions = { mode: dialectModule.OPEN_READWRITE }
+  const dialectOptions = { mode: createDialectModule().OPEN_READWRITE }
   // A hook is the only way from the options to the instance, which sequelize-cli creates itself.
   const hooks = {
     beforeDefine(this: SequelizeInternals): void {
@@ -77,11 +84,21 @@ export function sequelizeOptions(
     },
     beforeQuery(this: SequelizeInternals, _options: object, query: object): void {
       adaptOnce(this, database)
+      passOnForeignKeys(this, query as SequelizeQuery)
       passOnReadOnly(query as SequelizeQuery)
       keepSequelizeIntegers(query)
     },
   }
-  return { dialect: 'sqlite', dialectModule, dialectOptions, storage: 'quorumlite', hooks }
+  return {
+    dialect: 'sqlite',
+    // Each instance reads this once, and so has its own settings.
+    get dialectModule() {
+      return createDialectModule()
+    },
+    dialectOptions,
+    storage: 'quorumlite',
+    hooks,
+  }
 }
 
 function adaptOnce(sequelize: SequelizeInternals, database: Database): void {
@@ -89,6 +106,13 @@ function adaptOnce(sequelize: SequelizeInternals, database: Database): void {
   ADAPTED.add(sequelize)
   makeRebuildsAtomic(sequelize, database)
   guardTransactions(sequelize, (tx: SequelizeTransaction) => connectionOf(tx.connection))
+}
+
+/** With `foreignKeys: false`, Sequelize sends no pragma, because SQLite's default is off. */
+function passOnForeignKeys(sequelize: SequelizeInternals, query: SequelizeQuery): void {
+  if (sequelize.options.foreignKeys !== false || WITHOUT_FOREIGN_KEYS.has(sequelize)) return
+  WITHOUT_FOREIGN_KEYS.add(sequelize)
+  connectionOf(query.connection).sharedSettings.remember([{ name: 'foreign_keys', on: false }])
 }
 
 /** Sequelize uses `readOnly` only to choose a replica, and sends the same BEGIN with it. */

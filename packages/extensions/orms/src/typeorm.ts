@@ -3,7 +3,7 @@
 // the few methods that touch the file.
 
 import type { Database } from '@quorumlite/client'
-import { parseSql, type SettingChange } from '@quorumlite/client/internal'
+import { parseSql } from '@quorumlite/client/internal'
 import { QuorumliteError, quoteName } from '@quorumlite/wire'
 import { Connection, guardTransactions, type Target, toTarget } from './connection.ts'
 import { type FinishedStatement, finishStatement } from './finished-statement.ts'
@@ -40,7 +40,11 @@ export function createDataSource<Source extends object, Options>(
   checkDataSourceOptions(dataSourceOptions ?? {})
   // TypeORM reads a row back after it has committed its insert, when it is too late to fail.
   const { integers = lenientIntegers(database) } = options
-  const target = { ...toTarget(database, { ...options, integers }), isReadOnly }
+  const target = {
+    ...toTarget(database, { ...options, integers }),
+    isReadOnly,
+    sharesSettings: true,
+  }
   // Any `driver` keeps TypeORM from loading better-sqlite3.
   const fixed = { type: 'better-sqlite3', database: 'quorumlite', driver: {} }
   const dataSource = new DataSource({ ...dataSourceOptions, ...fixed } as Options)
@@ -54,14 +58,16 @@ function adaptDataSource(dataSource: object, target: Target): void {
   const internals = dataSource as DataSourceInternals
   replaceConnections(internals.driver, target)
   keepTypeormIntegers(internals.driver)
-  for (const name of ['runMigrations', 'undoLastMigration', 'synchronize'] as const) {
+  for (const name of MIGRATING) {
     const method = internals[name].bind(internals)
     internals[name] = (argument) => inMigration(target.database, () => method(argument))
   }
 }
 
+const MIGRATING = ['runMigrations', 'undoLastMigration', 'synchronize', 'dropDatabase'] as const
+
 type DataSourceInternals = { readonly driver: Driver } & Record<
-  'runMigrations' | 'undoLastMigration' | 'synchronize',
+  (typeof MIGRATING)[number],
   (argument: unknown) => Promise<unknown>
 >
 
@@ -83,6 +89,7 @@ interface Driver {
 interface QueryRunner {
   query(sql: string, parameters?: unknown[], isStructured?: boolean): Promise<unknown>
   release(): Promise<void>
+  recreateTable(...args: unknown[]): Promise<void>
 }
 
 /** Lets the driver find the deadlocks of `transaction()`, on each entity manager of the source. */
@@ -99,14 +106,12 @@ function guardManagers(source: ManagerSource): void {
 /** TypeORM has one query runner for a whole file. Here each has a connection, as with PostgreSQL. */
 function replaceConnections(driver: Driver, target: Target): void {
   const Base = driver.createQueryRunner().constructor as new (driver: Driver) => QueryRunner
-  /** The pragmas that the application has set. They apply to all later query runners. */
-  let settings: readonly SettingChange[] = []
   const inTransaction = new Set<Connection>()
   const runnerOfScope = new WeakMap<MigrationScope, QueryRunner>()
 
   class QuorumliteQueryRunner extends Base {
     /** This is no private field, because objects that `query` derives from a runner need it too. */
-    quorumliteConnection = new Connection(target, settings)
+    quorumliteConnection = new Connection(target)
     /** The errors of ROLLBACK that `release` has yet to throw. */
     readonly quorumliteLosses: Error[] = []
 
@@ -128,7 +133,7 @@ function replaceConnections(driver: Driver, target: Target): void {
      */
     override async release(): Promise<void> {
       const released = this.quorumliteConnection
-      this.quorumliteConnection = new Connection(target, settings)
+      this.quorumliteConnection = new Connection(target)
       inTransaction.delete(released)
       await released.close()
       await super.release()
@@ -136,12 +141,23 @@ function replaceConnections(driver: Driver, target: Target): void {
       if (loss) throw loss
     }
 
+    /** Within `inMigration`, foreign keys are off already, and the rules of migrations apply. */
     async beforeMigration(): Promise<void> {
+      if (MigrationScope.current(target.database)) return
+      this.quorumliteConnection.setOwnSettings(true)
       await this.quorumliteConnection.run(parseSql('PRAGMA foreign_keys = OFF'))
     }
 
     async afterMigration(): Promise<void> {
-      await this.quorumliteConnection.run(parseSql('PRAGMA foreign_keys = ON'))
+      this.quorumliteConnection.setOwnSettings(false)
+    }
+
+    /** TypeORM sends the statements of a rebuild without a transaction. */
+    override recreateTable(...args: unknown[]): Promise<void> {
+      const rebuild = (): Promise<void> => super.recreateTable(...args)
+      return this.quorumliteConnection.isInTransaction
+        ? rebuild()
+        : inMigration(target.database, rebuild)
     }
 
     loadPragmaRecords(table: string, pragma: string): Promise<unknown> {
@@ -158,8 +174,6 @@ function replaceConnections(driver: Driver, target: Target): void {
       })
       if (connection.isInTransaction) inTransaction.add(connection)
       else inTransaction.delete(connection)
-      if (parsed.kind === 'setting' && !MigrationScope.current(target.database))
-        settings = connection.settings.filter(({ name }) => name !== 'defer_foreign_keys')
       return statement
     }
   }

@@ -134,6 +134,7 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
     }),
     dropDraft: fc.record({ draft: natural }),
     eraseResults: fc.constant({}),
+    reportForeignKeys: fc.record({ database: natural, token: text, isOff: flag }),
     createDatabase: fc.record({
       name: text,
       page1: bytes,

@@ -27,12 +27,9 @@ export interface SqlSessionOptions {
   /**
    * What `PRAGMA foreign_keys` does (docs/reference/pragmas.md#foreign-keys).
    * - `connection`, the default: it is ignored within a transaction, as in SQLite.
-   * - `script`: it also applies within a transaction, until the end of that. Once it has been off,
-   *   DROP TABLE leaves the rows of child tables alone, even after an ON.
+   * - `script`: it also applies within a transaction, until the end of that.
    */
   readonly foreignKeyRules?: 'connection' | 'script'
-  /** If true, DROP TABLE never changes the rows of other tables. Only with the rules `connection`. */
-  readonly keepsChildRows?: boolean
   /** The `memory` of an earlier session, which this one continues. */
   readonly memory?: SessionMemory
   /**

@@ -1,11 +1,6 @@
 import { HANDLE_SETTINGS } from '../api/call-rules.ts'
 import type { QueryOptions } from '../api/options.ts'
-import {
-  HandleSettings,
-  keepingForeignKeys,
-  settingsIn,
-  toPragmas,
-} from '../sql-text/handle-settings.ts'
+import { HandleSettings, keepingForeignKeys, settingsIn } from '../sql-text/handle-settings.ts'
 import { type ParsedSql, parseScript, type SettingChange } from '../sql-text/parse-sql.ts'
 import type { SessionCall, SqlSessionOptions } from './session-options.ts'
 
@@ -15,9 +10,7 @@ import type { SessionCall, SqlSessionOptions } from './session-options.ts'
  */
 export class SessionSettings {
   readonly #options: SqlSessionOptions
-  readonly #settings = new HandleSettings()
-  /** Whether DROP TABLE leaves child rows alone although foreign keys are on. */
-  #keepsChildRows = false
+  #settings = new HandleSettings()
 
   constructor(options: SqlSessionOptions) {
     const { statementOptions, settings = [] } = options
@@ -35,11 +28,6 @@ export class SessionSettings {
     return !this.changed.some(({ name }) => name === 'foreign_keys')
   }
 
-  /** Whether a transaction has to begin with `KEEP_CHILD_ROWS`. */
-  get keepsChildRows(): boolean {
-    return this.#keepsChildRows && this.hasForeignKeys
-  }
-
   /** Resets the settings that last only for one transaction. */
   endTransaction(): void {
     this.#settings.endTransaction()
@@ -47,8 +35,13 @@ export class SessionSettings {
 
   remember(change: SettingChange): void {
     this.#settings.remember([change])
-    if (this.#options.foreignKeyRules === 'script' && !this.hasForeignKeys)
-      this.#keepsChildRows = true
+  }
+
+  /** Replaces the settings, except for `defer_foreign_keys`, which belongs to the next transaction. */
+  replace(settings: readonly SettingChange[]): void {
+    const deferral = this.changed.filter(({ name }) => name === 'defer_foreign_keys')
+    this.#settings = new HandleSettings()
+    this.#settings.remember([...settings, ...deferral])
   }
 
   /** As in SQLite, `foreign_keys` is the same after a transaction as before it. */
@@ -56,23 +49,14 @@ export class SessionSettings {
     if (parsed.kind === 'setting' && parsed.name !== 'foreign_keys') this.remember(parsed)
   }
 
-  /** Whether `KEEP_CHILD_ROWS` has to precede the statement. */
-  protectsChildren(parsed: ParsedSql): boolean {
-    const keeps = this.#keepsChildRows || this.#options.keepsChildRows === true
-    return keeps && this.hasForeignKeys && hasDrop(parsed)
-  }
-
   /** Returns the text to send within a transaction, according to `foreignKeyRules`. */
   textInTransaction({ sql, kind }: ParsedSql): string {
     if (this.#options.foreignKeyRules === 'script') return sql
-    const keep = (text: string): string => keepingForeignKeys(text, toPragmas(this.changed))
-    if (kind === 'setting') return keep(sql)
+    if (kind === 'setting') return keepingForeignKeys(sql)
     // On the node, an ON among several statements would let the rest of the transaction cascade.
     if (kind !== 'script' || this.hasForeignKeys || !/foreign_keys/i.test(sql)) return sql
-    const statements = parseScript(sql)
-    if (!statements.some((each) => each.kind === 'setting' && each.on)) return sql
-    return statements
-      .map((each) => (each.kind === 'setting' ? keep(each.sql) : each.sql))
+    return parseScript(sql)
+      .map((each) => keepingForeignKeys(each.sql))
       .join('\n;')
   }
 
@@ -94,8 +78,4 @@ export class SessionSettings {
     copy.remember(this.changed)
     return Object.assign({}, ...parts, { [HANDLE_SETTINGS]: copy }) as O
   }
-}
-
-function hasDrop({ sql, kind, verb }: ParsedSql): boolean {
-  return kind === 'script' ? parseScript(sql).some(hasDrop) : verb === 'drop'
 }

@@ -1,7 +1,6 @@
 // The states of the transaction of an SQL session, and how a BEGIN becomes a transaction of the driver.
 
 import { onAbort } from '@quorumlite/runtime'
-import { KEEP_CHILD_ROWS } from '@quorumlite/wire'
 import type { BeginOptions } from '../api/options.ts'
 import type { OpenTransaction } from '../api/transaction.ts'
 import type { BeginMode } from '../sql-text/parse-sql.ts'
@@ -72,17 +71,12 @@ export async function openTransaction(
     { readOnly: isReadOnly, concurrent: mode === 'concurrent', signal: controller.signal },
   )
   const database = await session.database(call.signal)
-  const { keepsChildRows } = settings
-  const begin = async (more: InternalBeginOptions): Promise<OpenTransaction> => {
-    const tx = await database.begin(settings.toOptions(options, more))
-    if (keepsChildRows) await tx.execute(KEEP_CHILD_ROWS)
-    return tx
-  }
   const mayYield = mode === 'deferred' && session.yieldsWhileReading
+  const more: InternalBeginOptions = mayYield ? { [DEFERRED]: { clock: session.clock } } : {}
   const abortListener = onAbort(signal, () => controller.abort(signal?.reason))
   try {
     const tx = await abortingWith(call.signal, controller, () =>
-      begin(mayYield ? { [DEFERRED]: { clock: session.clock } } : {}),
+      database.begin(settings.toOptions(options, more)),
     )
     if (mayYield && tx instanceof ExplicitTransaction)
       return { kind: 'open', tx, controller, abortListener, deferred: tx }

@@ -2,13 +2,7 @@
 // COMMIT, savepoints and pragmas as text. SqlSession is the one place that turns such text into
 // calls of the driver. docs/reference/pragmas.md#sql-sessions lists how the result differs from SQLite.
 
-import {
-  KEEP_CHILD_ROWS,
-  parsePragma,
-  QuorumliteError,
-  READ_COUNTERS,
-  type SqlParameters,
-} from '@quorumlite/wire'
+import { parsePragma, QuorumliteError, READ_COUNTERS, type SqlParameters } from '@quorumlite/wire'
 import assert from 'node:assert'
 import type { BeginOptions, StreamOptions } from '../api/options.ts'
 import type { Row, StatementDescription } from '../api/result.ts'
@@ -123,6 +117,11 @@ export class SqlSession<T = Row> {
     return this.#settings.toOptions(this.#options.beginOptions)
   }
 
+  /** Takes over the settings of another session. Only without a transaction. */
+  replaceSettings(settings: readonly SettingChange[]): void {
+    this.#settings.replace(settings)
+  }
+
   /** Runs one statement, or a script that ends all transactions that it begins. */
   async run(statement: SessionStatement, call: SessionCall = {}): Promise<RunResult<T>> {
     const { parsed } = statement
@@ -170,9 +169,6 @@ export class SqlSession<T = Row> {
       return { sql: each.sql, restore: each.restore, params }
     })
     const texts = substituted.map(({ sql, params }) => ({ sql, params }))
-    const before = statements.some(({ parsed }) => this.#settings.protectsChildren(parsed))
-      ? [KEEP_CHILD_ROWS]
-      : []
     const options = this.#settings.statementOptions(call)
     const database = await this.#options.database(call.signal)
     const run = async (first: string[], last: string[]): Promise<RunResult<T>[]> => {
@@ -182,8 +178,8 @@ export class SqlSession<T = Row> {
       })
       return substituted.map(({ restore }, i) => restore(all[first.length + i] as RunResult<T>))
     }
-    if (end === 'rollback') return run([...before, 'BEGIN'], ['ROLLBACK'])
-    const results = await reportingWrite(run(before, []), call).catch((error: unknown) => {
+    if (end === 'rollback') return run(['BEGIN'], ['ROLLBACK'])
+    const results = await reportingWrite(run([], []), call).catch((error: unknown) => {
       if (statements[0])
         this.#counters = countersAfterError(this.#counters, statements[0].parsed, error)
       throw error
@@ -412,11 +408,7 @@ export class SqlSession<T = Row> {
     }
     if (kind === 'read') return read()
     if (verb !== 'pragma') this.#settings.endTransaction()
-    const write: Promise<RunResult<T>> = this.#settings.protectsChildren(parsed)
-      ? database
-          .batch([KEEP_CHILD_ROWS, { sql, params: params ?? [] }], options)
-          .then((results) => results[1] as RunResult<T>)
-      : database.execute<T>(sql, params, options)
+    const write = database.execute<T>(sql, params, options)
     const result = await reportingWrite(write, call).catch((error: unknown) => {
       // Many pragmas with a value change nothing, so a token that may only read can run them.
       if (verb !== 'pragma' || !isDenied(error)) throw error
@@ -451,12 +443,7 @@ export class SqlSession<T = Row> {
     const result =
       deferred && !mayWrite(parsed)
         ? await this.#use(call, () => run(deferred))
-        : await this.useTransaction(call, async (tx) => {
-            // With the rules `script`, the transaction has begun with these pragmas.
-            if (this.#options.keepsChildRows && this.#settings.protectsChildren(parsed))
-              await tx.execute(KEEP_CHILD_ROWS)
-            return run(tx)
-          })
+        : await this.useTransaction(call, run)
     if (block) this.#settings.rememberInBlock(parsed)
     else if (parsed.kind === 'setting') this.#settings.remember(parsed)
     const savepoints = this.#savepoints

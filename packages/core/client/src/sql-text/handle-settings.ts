@@ -3,11 +3,18 @@
 // driver therefore remembers the settings of each handle (a `Database` object or an adapter), and
 // sends them along with its requests.
 
-import { parsePragma, type Statement } from '@quorumlite/wire'
+import { FOREIGN_KEYS_LEFT_OFF, parsePragma, type Statement } from '@quorumlite/wire'
 import { HANDLE_SETTINGS } from '../api/call-rules.ts'
 import { INITIAL_SETTINGS, parseScript, parseSql, type SettingChange } from './parse-sql.ts'
 
 const PRAGMA = /pragma/i
+
+/**
+ * The change that a script makes if it leaves foreign keys off. Its sender may expect that to last, as in
+ * SQLite, but every dump does so, and other callers of the handle must not lose their checks. So foreign
+ * keys are checked, and their actions are refused until they are set again.
+ */
+export const LEFT_OFF: SettingChange = { name: 'foreign_keys left off', on: true }
 
 /** What a request means for the settings of its handle. */
 export interface PersistentSettings {
@@ -30,7 +37,7 @@ export function settingsIn(options: object | undefined): HandleSettings | undefi
 
 /** The PRAGMA settings that one handle has made. */
 export class HandleSettings {
-  readonly #values = new Map<string, boolean>()
+  readonly #values = new Map<string, boolean | typeof LEFT_OFF>()
   readonly #inherited: HandleSettings | undefined
 
   /** `inherited` applies to each setting that this handle has not set itself. */
@@ -41,13 +48,17 @@ export class HandleSettings {
   /** The settings that differ from their initial values. */
   get changed(): readonly SettingChange[] {
     if (this.#isUnused) return NO_CHANGES
-    return [...INITIAL_SETTINGS]
-      .filter(([name, on]) => this.#valueOf(name) !== on)
-      .map(([name, on]) => ({ name, on: !on }))
+    return [...INITIAL_SETTINGS].flatMap(([name, on]) => {
+      const value = this.#valueOf(name)
+      return value === on ? [] : typeof value === 'boolean' ? { name, on: value } : value
+    })
   }
 
   remember(changes: readonly SettingChange[]): void {
-    for (const { name, on } of changes) this.#values.set(name, on)
+    for (const { name, on } of changes) {
+      if (name !== LEFT_OFF.name) this.#values.set(name, on)
+      else if (this.#valueOf('foreign_keys')) this.#values.set('foreign_keys', LEFT_OFF)
+    }
   }
 
   /**
@@ -76,14 +87,14 @@ export class HandleSettings {
     const { sql, kind } = parseSql(statement.sql)
     const { schema, name = '', value } = (kind === 'read' ? parsePragma(sql) : undefined) ?? {}
     if (schema !== 'main' || value !== undefined || !INITIAL_SETTINGS.has(name)) return statement
-    return { ...statement, sql: `SELECT ${Number(this.#valueOf(name))} AS ${name}` }
+    return { ...statement, sql: `SELECT ${this.#valueOf(name) ? 1 : 0} AS ${name}` }
   }
 
   get #isUnused(): boolean {
     return this.#values.size === 0 && (!this.#inherited || this.#inherited.#isUnused)
   }
 
-  #valueOf(name: string): boolean {
+  #valueOf(name: string): boolean | typeof LEFT_OFF {
     return (
       this.#values.get(name) ??
       (this.#inherited ? this.#inherited.#valueOf(name) : INITIAL_SETTINGS.get(name)!)
@@ -96,9 +107,9 @@ export function findPersistentSettings(statements: readonly Statement[]): Persis
   if (!PRAGMA.test(last)) return NO_PRAGMAS
   const { changes, rest } = findTrailingPragmas(statements)
   if (statements.length > 1 || rest !== 'statements') return { changes, rest }
-  // `foreign_keys = OFF` does not outlast a script: every dump begins with it, and all callers that
-  // share the handle would lose their foreign key checks.
-  const ofScript = settingsAfterScript(last).filter(({ name, on }) => name !== 'foreign_keys' || on)
+  const ofScript = settingsAfterScript(last).map((change) =>
+    change.name === 'foreign_keys' && !change.on ? LEFT_OFF : change,
+  )
   return { changes: [...ofScript, ...changes], rest }
 }
 
@@ -136,20 +147,18 @@ function findTrailingPragmas(statements: readonly Statement[]): PersistentSettin
 
 /** Returns a script of PRAGMA statements that makes the changes; empty if there are none. */
 export function toPragmas(changes: readonly SettingChange[]): string {
-  return changes.map(({ name, on }) => `PRAGMA ${name} = ${Number(on)}`).join(';')
+  const toPragma = ({ name, on }: SettingChange): string =>
+    name === LEFT_OFF.name ? FOREIGN_KEYS_LEFT_OFF : `PRAGMA ${name} = ${Number(on)}`
+  return changes.map(toPragma).join(';')
 }
 
 /**
- * Returns the SQL that an adapter sends for `sql` in a transaction that began with the script
- * `initialPragmas`. SQLite ignores `PRAGMA foreign_keys` within a transaction, but a node does not,
- * so the pragma is replaced by one that keeps the initial value. An OFF is still sent before that,
- * because it keeps DROP TABLE from deleting child rows.
+ * Returns the SQL that an adapter or session sends for `sql` within a transaction. SQLite ignores
+ * `PRAGMA foreign_keys` there, but a node does not, so such a statement is left out.
  */
-export function keepingForeignKeys(sql: string, initialPragmas: string): string {
-  if (!PRAGMA.test(sql)) return sql
-  const change = parseSql(sql)
-  if (change.kind !== 'setting' || change.name !== 'foreign_keys') return sql
-  const off = { name: 'foreign_keys', on: false }
-  const initial = { ...off, on: !initialPragmas.split(';').includes(toPragmas([off])) }
-  return toPragmas(change.on ? [initial] : [off, initial])
+export function keepingForeignKeys(sql: string): string {
+  if (!/foreign_keys/i.test(sql)) return sql
+  const parsed = parseSql(sql)
+  const isIgnored = parsed.kind === 'setting' && parsed.name === 'foreign_keys'
+  return isIgnored ? '/* ignored in a transaction */' : sql
 }

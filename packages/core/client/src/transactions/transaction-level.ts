@@ -94,10 +94,6 @@ export abstract class TransactionLevel implements Transaction {
    * The script that has applied the PRAGMA settings of the handle at the start of the transaction;
    * empty if the handle had changed none.
    */
-  get initialPragmas(): string {
-    return this.#context.pragmas
-  }
-
   /** Undefined until the transaction has begun, which a concurrent one does with its first statement. */
   abstract readonly start: TransactionStart | undefined
   abstract rollback(): Promise<void>

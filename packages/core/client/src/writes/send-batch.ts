@@ -7,6 +7,7 @@ import {
   INLINE_PARAMETERS_BYTES_MAX,
 } from '@quorumlite/wire'
 import { INLINE_BATCH_BYTES } from '../limits.ts'
+import { LEFT_OFF } from '../sql-text/handle-settings.ts'
 import type { SettingChange } from '../sql-text/parse-sql.ts'
 import type { SendWrite } from './exactly-once-requests.ts'
 import { toRereadable, withUpload } from './chunked-upload.ts'
@@ -46,8 +47,12 @@ function withSettings(
   // `foreign_keys` is the only setting that is on by default, so a setting that was changed to off
   // must be that one.
   const foreignKeysOff = batch.foreignKeysOff || settings.some(({ on }) => !on)
-  const settingsOn = settings.filter(({ on }) => on).map(({ name }) => name)
-  return { ...batch, foreignKeysOff, settingsOn, remembersSettings }
+  const names = settings.filter(({ on }) => on).map(({ name }) => name)
+  const settingsOn = names.filter((name) => name !== LEFT_OFF.name)
+  const statements = batch.statements.map((each, i) =>
+    i === 0 && names.includes(LEFT_OFF.name) ? { ...each, refusesActions: true } : each,
+  )
+  return { ...batch, statements, foreignKeysOff, settingsOn, remembersSettings }
 }
 
 function toSend(write: EncodedWrites): SendWrite {

@@ -1,7 +1,6 @@
-// Many HTTP clients send `PRAGMA foreign_keys = OFF` on one stream and their statements on others,
-// where foreign keys are on, possibly through another gateway. Gateways report such a pragma to the
-// leader, which all writes pass through. It then marks the token's statements, so that they fail
-// instead of changing child rows.
+// Many HTTP clients use a new stream for each statement, possibly through another gateway, so their
+// `PRAGMA foreign_keys = OFF` ends before the statements that it is meant for. Such a client is known
+// only by its token: docs/reference/http-api.md#foreign-keys-across-streams
 
 import {
   type ClientRequestBodies,
@@ -11,40 +10,40 @@ import {
   type EncodedWrites,
   encodeStatement,
   encodeWrite,
-  UNUSED_PRAGMA_MS,
+  FOREIGN_KEY_REPORTS_VERSION,
+  requireClusterVersion,
 } from '@quorumlite/wire'
 import { notLeader } from '../replica/raft/not-leader.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Login } from './access/login-identity.ts'
 
-interface Report {
-  readonly isOff: boolean
-  readonly untilMs: number
-}
+const MARKS = { refusesActions: true, allowsOrphaningDrops: true }
 
-/** Remembers which tokens believe that foreign keys are off, and marks their statements. */
+/** Marks the statements of a token that has left foreign keys off, until it turns them on. */
 export class CascadeGuard {
   readonly #replica: Replica
-  /** The last report of each token and database, oldest first. */
-  readonly #reports = new Map<string, Report>()
 
   constructor(replica: Replica) {
     this.#replica = replica
   }
 
-  /** @throws QuorumliteError NOT_LEADER, NO_LEADER */
-  receive(
-    login: Login,
-    { database, isOff, isRepeated }: ClientRequestBodies['reportForeignKeys'],
-  ): void {
-    const { raft, state, clock } = this.#replica
-    if (raft.role !== 'leader') throw notLeader(raft, state)
-    if (!state.databases.find(database)) return
-    if (isRepeated && this.#find(login, database)) return
-    const key = keyOf(login, database)
-    this.#reports.delete(key)
-    this.#reports.set(key, { isOff, untilMs: clock.nowMs() + UNUSED_PRAGMA_MS })
-    this.#expire()
+  /**
+   * Resolves when the report is part of the replicated state.
+   *
+   * @throws QuorumliteError NOT_LEADER, NO_LEADER, UPGRADE_REQUIRED
+   */
+  async receive(
+    { tokenId: token = '' }: Login,
+    { database: name, isOff, isRepeated }: ClientRequestBodies['reportForeignKeys'],
+  ): Promise<void> {
+    const { raft, state, writes } = this.#replica
+    if (!writes.isOpen) throw notLeader(raft, state)
+    const database = state.databases.find(name)?.id
+    if (database === undefined || isRepeated) return
+    if (state.foreignKeysLeftOff.has(database, token) === isOff) return
+    requireClusterVersion(state, FOREIGN_KEY_REPORTS_VERSION, 'PRAGMA foreign_keys = OFF by itself')
+    const value = { database, token, isOff }
+    await writes.proposeInternal({ kind: 'reportForeignKeys', value }, 'applied')
   }
 
   /** Returns `writes` itself unless its statements have to be marked. */
@@ -52,7 +51,7 @@ export class CascadeGuard {
     const { database } = writes
     if (!this.#applies(login, database)) return writes
     const marked = decodeWrites(writes).map((batch) => {
-      const statements = batch.statements.map((each) => ({ ...each, refusesActions: true }))
+      const statements = batch.statements.map((each) => ({ ...each, ...MARKS }))
       return encodeWrite({ ...batch, database, statements })
     })
     return coalesceWrites(marked)
@@ -61,29 +60,13 @@ export class CascadeGuard {
   /** As `markWrites`, for an encoded statement of a transaction. */
   markStatement(login: Login, database: string, statement: Uint8Array): Uint8Array {
     if (!this.#applies(login, database)) return statement
-    return encodeStatement({ ...decodeStatement(statement), refusesActions: true })
+    return encodeStatement({ ...decodeStatement(statement), ...MARKS })
   }
 
   /** A driver that uses the same token is not affected, because it has its own settings. */
-  #applies(login: Login, database: string): boolean {
-    if (this.#reports.size === 0 || !login.forwarded) return false
-    return this.#find(login, database)?.isOff === true
+  #applies({ forwarded, tokenId = '' }: Login, name: string): boolean {
+    const { databases, foreignKeysLeftOff } = this.#replica.state
+    if (!forwarded || foreignKeysLeftOff.isEmpty) return false
+    return foreignKeysLeftOff.has(databases.find(name)?.id ?? 0, tokenId)
   }
-
-  #find(login: Login, database: string): Report | undefined {
-    this.#expire()
-    return this.#reports.get(keyOf(login, database))
-  }
-
-  #expire(): void {
-    const nowMs = this.#replica.clock.nowMs()
-    for (const [key, { untilMs }] of this.#reports) {
-      if (untilMs >= nowMs) return
-      this.#reports.delete(key)
-    }
-  }
-}
-
-function keyOf({ tokenId = '' }: Login, database: string): string {
-  return `${tokenId} ${database}`
 }

@@ -361,8 +361,10 @@ export class ClientConnection implements ActiveClient {
         this.#archive.receive(body.value)
         return responder.send(DONE)
       case 'reportForeignKeys':
-        this.#cascades.receive(this.#login, body.value)
-        return responder.send(DONE)
+        return void this.#cascades.receive(this.#login, body.value).then(
+          () => responder.send(DONE),
+          (cause: unknown) => responder.fail(cause),
+        )
       case 'metrics':
         return this.#sendMetrics(responder)
       case 'statements':

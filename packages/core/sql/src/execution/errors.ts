@@ -73,7 +73,7 @@ const SCHEMA_WRITE_HINT =
 /** The start of the error after `Connection.refuseForeignKeyActions`. */
 const REFUSED_ACTION = 'foreign key action on table '
 const REFUSED_ACTION_HINT =
-  'Send the pragma and the statements that depend on it on the same connection or in the same request, for example with client.migrate(), or db.Conn() in Go. To run the statement with foreign keys enabled, send PRAGMA foreign_keys = ON first.'
+  'To run the action, send PRAGMA foreign_keys = ON first. To skip it, send PRAGMA foreign_keys = OFF in the same request or on the same stream as the statement, for example with client.migrate(), or db.Conn() in Go.'
 /** QL_DENIED in wasm/src/sql/grants.h. */
 const DENIED = 'permission denied '
 const QUERY_MEMORY_HINT = `Sort or group fewer rows, add an index, run fewer large queries at a time, or give queries more memory (${describeLimit('readerMemoryBytesMax')}).`
@@ -299,7 +299,7 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
   }
   if (error.primaryCode === SQLITE_CONSTRAINT && error.message.startsWith(REFUSED_ACTION)) {
     const child = error.message.slice(REFUSED_ACTION.length)
-    const message = `the statement would modify rows in table ${child} through a foreign key action: this token disabled foreign keys, but only on another stream`
+    const message = `the statement would modify rows in table ${child} through a foreign key action: an earlier request turned foreign keys off, but only for itself`
     return new QuorumliteError('STATEMENT_REFUSED', message, { hint: REFUSED_ACTION_HINT })
   }
   if (source.readOnly) {

@@ -10,9 +10,14 @@ import {
   firstTokens,
   firstWord,
   foldName,
+  FOREIGN_KEYS_LEFT_OFF,
+  FOREIGN_KEYS_UNSET,
+  MigrationWrites,
   type NodeOverride,
   parseOverridesPragma,
   QuorumliteError,
+  replacesTable,
+  runQueries,
   type Statement as StatementText,
   type StatementResult,
   unquoteName,
@@ -22,6 +27,7 @@ import { describeStatement } from './describe-statement.ts'
 import { isFirstCopy } from './first-copies.ts'
 import { CatalogUpdater } from './grant-catalog-updater.ts'
 import { runCatalogStatement } from './grant-catalog.ts'
+import { SkippedActions } from './migration/skipped-actions.ts'
 import { SETTING_HINT, TEMPORARY_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
 import type { RequestTimer } from './request-timer.ts'
 import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
@@ -29,7 +35,7 @@ import { changesRows, prepareOrdinary, runPrepared } from './prepare-and-run.ts'
 import { RebuildGuard, type SeenTables } from './table-guard/rebuild-guard.ts'
 import { parseRebuildStep, rebuildStepOf } from './table-guard/rebuild-step.ts'
 import { parseSchemaChange } from './table-guard/schema-change.ts'
-import { type GuardSettings, TableGuard } from './table-guard/table-guard.ts'
+import { TableGuard } from './table-guard/table-guard.ts'
 import { parseVectorIndex, withDimensions } from './vector-index.ts'
 import { parseObjectChange } from './watch-schema-events.ts'
 
@@ -82,7 +88,11 @@ export class StatementRunner {
   #isInBlock = false
   /** The text of the last ordinary statement. */
   #lastSql: string | undefined
-  #foreignKeys: GuardSettings['foreignKeys'] = 'on'
+  #hasForeignKeys = true
+  /** Whether DROP TABLE may leave orphans although foreign keys are on. */
+  #allowsOrphaningDrops = false
+  /** Set once a migration has begun. */
+  #skippedActions: SkippedActions | undefined
   #isSchemaWritable = false
   /** Created by the first statement that it has to follow. */
   #guard: TableGuard | undefined
@@ -117,6 +127,7 @@ export class StatementRunner {
    */
   run(text: StatementText, budget: ResultBudget, timer: Timer): StatementResult {
     if (text.refusesActions) this.#connection.refuseForeignKeyActions()
+    if (text.allowsOrphaningDrops) this.#allowsOrphaningDrops = true
     const statement = prepareOrdinary(this.#connection, text)
     if (!statement) return this.#runScript(text, budget, timer)
     return this.#runOrdinary(statement, text, budget)
@@ -145,6 +156,7 @@ export class StatementRunner {
    * `seenTables` for the transaction that follows its commit.
    */
   beforeCommit(): SeenTables | undefined {
+    this.#skippedActions?.check()
     this.#guard?.beforeCommit()
     const seenTables = this.#rebuilds?.beforeCommit(this.#writes === 1) ?? this.#seenTables
     this.#catalog?.beforeCommit()
@@ -173,10 +185,27 @@ export class StatementRunner {
   /** Changes a setting until the end of the transaction. */
   set({ setting, on }: SettingChange): void {
     this.#connection.set(setting, on)
+    if (on) this.#skippedActions?.writes.settingsOn.add(setting)
     if (setting === 'writable_schema') this.#isSchemaWritable = on
     if (setting !== 'foreign_keys') return
-    if (!on) this.#foreignKeys = 'off'
-    else if (this.#foreignKeys === 'off') this.#foreignKeys = 'on again'
+    this.#hasForeignKeys = on
+    if (this.#skippedActions) this.#skippedActions.isUnset = false
+  }
+
+  /**
+   * Turns foreign keys off for a migration that has not set them. Returns what the migrations of this
+   * transaction write from now on. Their caller has to check those tables for orphans.
+   */
+  beginMigration(): MigrationWrites {
+    const connection = this.#connection
+    this.set({ setting: 'foreign_keys', on: false })
+    this.#allowsOrphaningDrops = true
+    this.#skippedActions ??= new SkippedActions(
+      connection,
+      runQueries(connection, MigrationWrites.start()),
+    )
+    this.#skippedActions.isUnset = true
+    return this.#skippedActions.writes
   }
 
   /** Makes revocations follow the data that the rest of the transaction copies. */
@@ -224,7 +253,7 @@ export class StatementRunner {
       } else if (kind === 'begin') this.#openBlock()
       else if (kind === 'commit' || kind === 'rollback') this.#closeBlock(kind)
       else if (kind === 'savepoint') this.#runSavepoint(statement.sql)
-      else this.#runPragma(kind)
+      else this.#runPragma(kind, statement.sql)
     }
     return { ...last, changes }
   }
@@ -259,18 +288,26 @@ export class StatementRunner {
       return this.#runOrdinary(changed, text, budget)
     }
     if (this.#lastSql !== undefined) connection.nextStatement()
+    // Sessions join a drop and its rename, although their callers have sent single statements.
+    const isJoined = this.#writes === 1 && replacesTable(this.#lastSql ?? '', sql)
+    if (!statement.readonly && !isJoined) this.#writes++
     this.#lastSql = statement.sql
     this.#unusedSettings = NO_SETTINGS
     this.#hasUnusedOverrides = false
     const plain = (): StatementResult => runPrepared(connection, statement, text, budget)
-    const run = statement.readonly ? plain : () => this.#keepGrants(statement, plain)
+    const write = (): StatementResult => this.#skippedActions?.around(sql, plain) ?? plain()
+    const run = statement.readonly ? plain : () => this.#keepGrants(statement, write)
     const observed = this.#followed(
       statement,
       () => this.#observer?.around(statement, run) ?? run(),
     )
     const change = changesRows(statement) ? undefined : parseSchemaChange(statement.sql)
     if (!change) return observed()
-    const settings = { foreignKeys: this.#foreignKeys, isSchemaWritable: this.#isSchemaWritable }
+    const settings = {
+      hasForeignKeys: this.#hasForeignKeys,
+      allowsOrphans: this.#allowsOrphaningDrops,
+      isSchemaWritable: this.#isSchemaWritable,
+    }
     this.#guard ??= new TableGuard(connection)
     return this.#guard.around(change, settings, observed)
   }
@@ -290,7 +327,6 @@ export class StatementRunner {
 
   /** Lets the rebuild guard see a statement, if it may be a step of a rebuild. */
   #followed(statement: Statement, run: () => StatementResult): () => StatementResult {
-    if (!statement.readonly) this.#writes++
     const step = rebuildStepOf(statement)
     if (!step) return run
     const guard = (this.#rebuilds ??= new RebuildGuard(this.#connection, this.#seenTables, (sql) =>
@@ -307,14 +343,19 @@ export class StatementRunner {
 
   #control(sql: string): void {
     this.#connection.controlTransaction(sql)
-    if (!this.#rebuilds) return
-    const name = unquoteName(firstTokens(sql, Infinity).at(-1)!.text)
-    this.#rebuilds.onSavepoint(firstWord(sql), foldName(name))
+    if (!this.#rebuilds && !this.#skippedActions) return
+    const name = foldName(unquoteName(firstTokens(sql, Infinity).at(-1)!.text))
+    this.#rebuilds?.onSavepoint(firstWord(sql), name)
+    this.#skippedActions?.onSavepoint(firstWord(sql), name)
   }
 
-  #runPragma(change: SettingChange): void {
+  #runPragma(change: SettingChange, sql: string): void {
     this.set(change)
     const { setting, on } = change
+    if (setting === 'foreign_keys') {
+      this.#connection.refuseForeignKeyActions(sql.includes(FOREIGN_KEYS_LEFT_OFF))
+      if (sql.includes(FOREIGN_KEYS_UNSET)) this.beginMigration()
+    }
     const others = this.#unusedSettings.filter((other) => other !== setting)
     const isDefault = on === (setting === 'foreign_keys')
     this.#unusedSettings = isDefault ? others : [...others, setting]

@@ -254,20 +254,20 @@ function runMigration(
   rules: WriteRules,
   progress: Progress,
 ): Uint8Array {
-  runner.set({ setting: 'foreign_keys', on: false })
   const capture = ChangeCapture.of(writer)
   writer.begin()
   capture.begin()
+  const writes = runner.beginMigration()
   // If the migration turns foreign keys on, their actions run, but only the check below decides:
   // SQLite would count an old violation that is copied to a rebuilt table as a new one.
   writer.set('defer_foreign_keys', true)
   runner.followCopies()
   const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
+  checkMigration(writer, writes, rules.connectReader, rules.timer)
   progress.seenTables = runner.beforeCommit()
   // Turning the setting off makes SQLite forget the violations that it has counted.
   writer.set('defer_foreign_keys', false)
-  checkMigration(writer, rules.connectReader, rules.timer)
   const encoded = encodeOk(results, rules.budget)
   capture.commit()
   return encoded

@@ -127,10 +127,10 @@ export interface Connection extends Disposable {
    */
   set(setting: Setting, on: boolean): void
   /**
-   * Until `resetRequestState`, a statement fails instead of changing rows through a foreign key
-   * action. Its message is `foreign key action on table NAME`.
+   * Until `resetRequestState` or a call with false, a statement fails instead of changing rows through
+   * a foreign key action. Its message is `foreign key action on table NAME`.
    */
-  refuseForeignKeyActions(): void
+  refuseForeignKeyActions(refuses?: boolean): void
   /**
    * Whether SQL text may contain BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE. Default: false;
    * `unrestricted`: true.

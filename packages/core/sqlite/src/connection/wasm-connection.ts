@@ -253,9 +253,13 @@ export class WasmConnection implements Connection, StatementConnection {
     if (code !== SQLITE_OK) throw this.error(code)
   }
 
-  refuseForeignKeyActions(): void {
+  refuseForeignKeyActions(refuses: boolean = true): void {
     // This setting has no pragma, and its number follows those of the settings that do.
-    const code = this.runtime.exports.ql_conn_set(this.usePointer(), SETTINGS.length, 1)
+    const code = this.runtime.exports.ql_conn_set(
+      this.usePointer(),
+      SETTINGS.length,
+      Number(refuses),
+    )
     if (code !== SQLITE_OK) throw this.error(code)
   }
 

@@ -12,6 +12,7 @@ export type {
   CopyDatabase,
   CreateDatabase,
   DropDatabase,
+  ForeignKeysOfToken,
   Fragment,
   GroupCommit,
   KeepSessions,

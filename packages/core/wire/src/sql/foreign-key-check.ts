@@ -9,6 +9,33 @@ import { foldName, quoteName, quoteText } from '../browser/quoting.ts'
  */
 export type Queries<T> = Generator<string, T, readonly (readonly unknown[])[]>
 
+/** The part of an SQLite connection that `runQueries` needs. */
+interface Preparing {
+  prepare(sql: string): { readonly statement: (Disposable & { all(): unknown[][] }) | undefined }
+}
+
+/** Answers the queries on a connection in this thread. `timer` may throw before each of them. */
+export function runQueries<T>(
+  connection: Preparing,
+  queries: Queries<T>,
+  timer?: { check(): void },
+): T {
+  let step = queries.next()
+  while (!step.done) {
+    timer?.check()
+    let rows: unknown[][]
+    try {
+      using statement = connection.prepare(step.value).statement!
+      rows = statement.all()
+    } catch (error) {
+      step = queries.throw(error)
+      continue
+    }
+    step = queries.next(rows)
+  }
+  return step.value
+}
+
 /** The foreign key violations and mismatches in one state of a database. */
 export interface ForeignKeyFaults {
   /** The names of all tables, in lower case. */
@@ -18,7 +45,7 @@ export interface ForeignKeyFaults {
   readonly mismatches: readonly Mismatch[]
 }
 
-interface ForeignKey {
+export interface ForeignKey {
   readonly table: string
   readonly hasRowid: boolean
   readonly id: number
@@ -26,6 +53,11 @@ interface ForeignKey {
   readonly from: string[]
   /** The referenced columns of the parent; empty if the key refers to the parent's primary key. */
   readonly to: string[]
+  /** CASCADE, SET NULL or SET DEFAULT. Undefined for a key that changes no child rows. */
+  readonly onDelete: string | undefined
+  readonly onUpdate: string | undefined
+  /** Whether it has ON DELETE RESTRICT. */
+  readonly isRestricted: boolean
 }
 
 /**
@@ -56,15 +88,16 @@ const SQLITE_CONSTRAINT_FOREIGNKEY = 787
 const SQLITE_ERROR = 1
 
 /**
- * Checks all tables that have foreign keys. Each query names the schema `main`, because a temporary
- * table could hide a table of the same name.
+ * Checks the foreign keys of the tables in `checked`, whose names are in lower case. Each query names
+ * the schema `main`, because a temporary table could hide a table of the same name.
  */
-export function* readForeignKeyFaults(): Queries<ForeignKeyFaults> {
-  const names = yield "SELECT lower(name) FROM sqlite_schema WHERE type = 'table'"
+export function* readForeignKeyFaults(checked: ReadonlySet<string>): Queries<ForeignKeyFaults> {
+  if (checked.size === 0) return { tables: checked, orphans: [], mismatches: [] }
+  const names = yield "SELECT lower(name) FROM main.sqlite_schema WHERE type = 'table'"
   const tables = new Set(names.map(([name]) => String(name)))
   const orphans: Orphans[] = []
   const mismatches: Mismatch[] = []
-  for (const [table, foreignKeys] of yield* readForeignKeys()) {
+  for (const [table, foreignKeys] of yield* readForeignKeys(checked, 'of')) {
     let suspects = foreignKeys
     try {
       const ids =
@@ -90,22 +123,28 @@ export function findNewFault(
   before: ForeignKeyFaults,
   after: ForeignKeyFaults,
 ): QuorumliteError | undefined {
-  const isInBoth = (name: string): boolean => before.tables.has(name) && after.tables.has(name)
-  // A table that only one state has may have been renamed.
-  const mayBeSame = (a: string, b: string): boolean =>
-    foldName(a) === foldName(b) || !isInBoth(foldName(a)) || !isInBoth(foldName(b))
+  const [caused] = findNewOrphans(before, after)
+  return findNewMismatch(before, after) ?? (caused && violation(caused))
+}
 
+export function findNewMismatch(
+  before: ForeignKeyFaults,
+  after: ForeignKeyFaults,
+): QuorumliteError | undefined {
+  const mayBeSame = nameComparison(before, after)
   const mismatch = after.mismatches.find(
     ({ table, hasRows }) =>
       hasRows && !before.mismatches.some((old) => mayBeSame(old.table, table)),
   )
-  if (mismatch) {
-    return new QuorumliteError('SQL_ERROR', mismatch.message, {
-      hint: "A foreign key must reference the parent table's primary key, or columns that have a unique index.",
-      details: { sqliteCode: SQLITE_ERROR },
-    })
-  }
+  if (!mismatch) return undefined
+  return new QuorumliteError('SQL_ERROR', mismatch.message, {
+    hint: "A foreign key must reference the parent table's primary key, or columns that have a unique index.",
+    details: { sqliteCode: SQLITE_ERROR },
+  })
+}
 
+export function findNewOrphans(before: ForeignKeyFaults, after: ForeignKeyFaults): Orphans[] {
+  const mayBeSame = nameComparison(before, after)
   const unmatched = new Map([...before.orphans, ...after.orphans].map((it) => [it, it.rows]))
   const oldByKey = new Map<string | undefined, Orphans[]>()
   for (const old of before.orphans) oldByKey.set(old.key, [...(oldByKey.get(old.key) ?? []), old])
@@ -128,8 +167,16 @@ export function findNewFault(
       key === undefined ? before.orphans : (oldByKey.get(undefined) ?? []),
     )
   }
-  const caused = after.orphans.find((it) => unmatched.get(it)! > 0)
-  return caused && violation(caused)
+  return after.orphans.filter((it) => unmatched.get(it)! > 0)
+}
+
+/** A table that only one state has may have been renamed. */
+function nameComparison(
+  before: ForeignKeyFaults,
+  after: ForeignKeyFaults,
+): (a: string, b: string) => boolean {
+  const isInBoth = (name: string): boolean => before.tables.has(name) && after.tables.has(name)
+  return (a, b) => foldName(a) === foldName(b) || !isInBoth(foldName(a)) || !isInBoth(foldName(b))
 }
 
 function violation({ foreignKey, key, rowid }: Orphans): QuorumliteError {
@@ -143,21 +190,42 @@ function violation({ foreignKey, key, rowid }: Orphans): QuorumliteError {
   })
 }
 
-/** Reads all foreign keys, grouped by the name of their table. */
-function* readForeignKeys(): Queries<Map<string, ForeignKey[]>> {
+/**
+ * Reads foreign keys, grouped by the name of their table: all of them, those that reference one of the
+ * `tables`, or those of the `tables`. These names are in lower case.
+ */
+export function* readForeignKeys(
+  tables?: Iterable<string>,
+  relation: 'to' | 'of' = 'to',
+): Queries<Map<string, ForeignKey[]>> {
+  const names = [...(tables ?? [])]
+  const list = names.map(quoteText).join()
+  // Testing the text saves compiling a pragma for each table of a large schema. The part of a name
+  // before its first quote is spelled the same in any quotes.
+  const mentions = names.map((it) => `instr(lower(t.sql), ${quoteText(it.split(/["'`]/, 1)[0]!)})`)
+  const condition = !tables
+    ? ''
+    : relation === 'of'
+      ? `AND lower(t.name) IN (${list})`
+      : `AND 1 IN (${mentions.map((it) => `${it} > 0`).join()}) AND lower(f."table") IN (${list})`
   // A table is WITHOUT ROWID if the index of its primary key lacks the rowid (cid -1) as a column.
   const rows = yield `SELECT t.name, f.id, f."table", f."from", f."to", EXISTS (
       SELECT 1 FROM temp.pragma_index_list(t.name, 'main') i WHERE i.origin = 'pk'
-        AND NOT EXISTS (SELECT 1 FROM temp.pragma_index_xinfo(i.name, 'main') WHERE cid = -1))
-    FROM sqlite_schema t, temp.pragma_foreign_key_list(t.name, 'main') f
-    WHERE t.type = 'table' AND t.sql LIKE '%references%' ORDER BY t.name, f.id, f.seq`
+        AND NOT EXISTS (SELECT 1 FROM temp.pragma_index_xinfo(i.name, 'main') WHERE cid = -1)),
+      f.on_delete, f.on_update
+    FROM main.sqlite_schema t, temp.pragma_foreign_key_list(t.name, 'main') f
+    WHERE t.type = 'table' AND t.sql LIKE '%references%' ${condition} ORDER BY t.name, f.id, f.seq`
   const byTable = new Map<string, ForeignKey[]>()
   for (const row of rows) {
     const [table, id, parent, from, to] = row as [string, unknown, string, string, string | null]
     const keys = byTable.get(table) ?? []
     byTable.set(table, keys)
     if (keys.at(-1)?.id !== Number(id)) {
-      keys.push({ table, hasRowid: !row[5], id: Number(id), parent, from: [], to: [] })
+      const [onDelete, onUpdate] = [row[6], row[7]].map((action) =>
+        action === 'NO ACTION' || action === 'RESTRICT' ? undefined : String(action),
+      )
+      const actions = { onDelete, onUpdate, isRestricted: row[6] === 'RESTRICT' }
+      keys.push({ table, hasRowid: !row[5], id: Number(id), parent, from: [], to: [], ...actions })
     }
     keys.at(-1)!.from.push(from)
     if (to !== null) keys.at(-1)!.to.push(to)
@@ -203,7 +271,7 @@ function* readOrphans(foreignKey: ForeignKey, tables: ReadonlySet<string>): Quer
 }
 
 /** Returns the parent's columns that a foreign key refers to, leaving out any that do not exist. */
-function* readParentColumns({ parent, to }: ForeignKey): Queries<string[]> {
+export function* readParentColumns({ parent, to }: ForeignKey): Queries<string[]> {
   const rows =
     yield `SELECT name, pk FROM temp.pragma_table_xinfo(${quoteText(parent)}, 'main') ORDER BY pk`
   if (to.length === 0) return rows.filter(([, pk]) => pk).map(([name]) => String(name))

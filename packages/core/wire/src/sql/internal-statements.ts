@@ -4,8 +4,15 @@
 import { FEED_FILTER_SQL, FEED_HEAD_SQL, FEED_PAGE_SQL, FEED_STATE_SQL } from './feed-queries.ts'
 import { CATALOG_SQL, READABLE_COLUMNS_SQL } from './table-grants.ts'
 
-/** After this script, a node lets DROP TABLE change no child rows until the transaction ends. */
-export const KEEP_CHILD_ROWS = 'PRAGMA foreign_keys = OFF; PRAGMA foreign_keys = ON'
+/**
+ * Begins a migration. Foreign keys are off, and until another pragma sets them, the commit fails if an
+ * ON DELETE action was skipped. The error message then begins with `SKIPPED_ACTION`.
+ */
+export const FOREIGN_KEYS_UNSET = 'PRAGMA /* unset */ foreign_keys = OFF'
+export const SKIPPED_ACTION = 'the migration does not set PRAGMA foreign_keys'
+
+/** Foreign keys are checked, and until another pragma sets them, their actions are refused. */
+export const FOREIGN_KEYS_LEFT_OFF = 'PRAGMA /* left off */ foreign_keys = ON'
 
 /** The driver does not check a call by a quoted name. */
 export const READ_COUNTERS = 'SELECT "last_insert_rowid"(), "changes"()'
@@ -60,7 +67,6 @@ export const TABLE_COLUMNS_SQL = `SELECT name, type, "notnull" AS required, hidd
 export const SELF_REFERENCES_SQL = `SELECT 1 FROM temp.pragma_foreign_key_list(?1, 'main') WHERE "table" = ?1 COLLATE NOCASE`
 
 const INTERNAL: ReadonlySet<string> = new Set([
-  KEEP_CHILD_ROWS,
   // It is compiled as a part of a script.
   `${READ_COUNTERS}\n;`,
   DEFERRING_OBJECTS_SQL,
@@ -87,5 +93,5 @@ export function isInternalSql(sql: string): boolean {
 
 /** Whether an SQL session adds the text to its caller's. It neither reads nor changes any table's rows. */
 export function isSessionPreamble(sql: string): boolean {
-  return sql === KEEP_CHILD_ROWS || sql === DEFERRING_OBJECTS_SQL
+  return sql === DEFERRING_OBJECTS_SQL
 }

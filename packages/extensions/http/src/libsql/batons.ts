@@ -6,13 +6,13 @@
 //   gateway. The baton is valid once, with the same token and database.
 
 import { randomBytes } from 'node:crypto'
-import type { SessionMemory, SettingChange } from '@quorumlite/client/internal'
+import type { SettingChange } from '@quorumlite/client/internal'
 import { type Budget, type Holding, onAbort, systemClock, type Timer } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Exchange } from '../exchange/exchange.ts'
 import { HttpError, tooLittleMemory } from '../exchange/http-error.ts'
 import type { GatewayLimits } from '../options.ts'
-import { GatewaySession } from '../sql/gateway-session.ts'
+import { type GatewayMemory, GatewaySession } from '../sql/gateway-session.ts'
 import type { TokenClient, TokenUser } from '../auth/token-client.ts'
 import { Stream } from './stream.ts'
 
@@ -187,14 +187,15 @@ function toBits(settings: readonly SettingChange[]): number {
 }
 
 /** The bits of the first byte of an encoded memory. The rowid and the changes follow it. */
-const MEMORY = { afterFailedCommit: 1, counters: 2, rowid: 4, changes: 8 }
+const MEMORY = { afterFailedCommit: 1, counters: 2, rowid: 4, changes: 8, unusedOff: 16 }
 
 /** Returns the last part of an idle baton with its dot, or nothing if there is nothing to remember. */
-function encodeMemory({ counters, isAfterFailedCommit }: SessionMemory): string {
-  if (!counters && !isAfterFailedCommit) return ''
+function encodeMemory({ counters, isAfterFailedCommit, hasUnusedOff }: GatewayMemory): string {
+  if (!counters && !isAfterFailedCommit && !hasUnusedOff) return ''
   const bytes = Buffer.alloc(18)
   bytes[0] =
     (isAfterFailedCommit ? MEMORY.afterFailedCommit : 0) |
+    (hasUnusedOff ? MEMORY.unusedOff : 0) |
     (counters ? MEMORY.counters : 0) |
     (counters?.lastInsertRowid === undefined ? 0 : MEMORY.rowid) |
     (counters?.changes === undefined ? 0 : MEMORY.changes)
@@ -203,7 +204,7 @@ function encodeMemory({ counters, isAfterFailedCommit }: SessionMemory): string 
   return `.${bytes.toString('base64url')}`
 }
 
-function decodeMemory(text: string): SessionMemory {
+function decodeMemory(text: string): GatewayMemory {
   const bytes = Buffer.from(text, 'base64url')
   const has = (bit: number): boolean => (bytes[0]! & bit) !== 0
   const counters = {
@@ -213,6 +214,7 @@ function decodeMemory(text: string): SessionMemory {
   return {
     counters: has(MEMORY.counters) ? counters : undefined,
     isAfterFailedCommit: has(MEMORY.afterFailedCommit),
+    hasUnusedOff: has(MEMORY.unusedOff),
   }
 }
 

@@ -92,6 +92,13 @@ export class Pipeline {
         this.#answers.push({ error: scope.keepError(toSqlError(error)) })
       }
     }
+    if (!this.closesStream) return
+    await this.#stream.session.end().catch((error: unknown) => {
+      // Clients ignore the answer to `close`, so the error replaces that of the pragma.
+      if (!scope.hasWritten) throw error
+      const last = this.#requests.findLastIndex((request) => 'steps' in request)
+      this.#answers[last] = { error: scope.keepError(toSqlError(error)) }
+    })
   }
 
   /** The answer to the first request, after `run`. Hrana 1 and WebSockets send one at a time. */

@@ -154,6 +154,7 @@ export async function runSteps(
   const { outcomes } = runner
   try {
     await runner.run()
+    if (session.isAutocommit) await session.end()
     if (session.isAutocommit || outcomes.findLast(Boolean)?.error)
       return { outcomes, error: undefined }
     const message = 'the transaction was rolled back because the request ended without a COMMIT'

@@ -8,7 +8,7 @@ import {
   type ParsedSql,
   type SessionStatement,
 } from '@quorumlite/client/internal'
-import { BATCH_STATEMENTS_MAX, firstWord, QuorumliteError } from '@quorumlite/wire'
+import { BATCH_STATEMENTS_MAX, firstWord, QuorumliteError, replacesTable } from '@quorumlite/wire'
 import { gone, type Steps } from '../exchange/exchange.ts'
 import { endsClient, HttpError, type SqlError } from '../exchange/http-error.ts'
 import { ResultRefusal } from '../auth/token-client.ts'
@@ -125,6 +125,7 @@ export class StepRunner {
       else if (step.refusal) this.outcomes.push({ error: step.refusal })
       else if (step.parsed.kind === 'begin' && this.#session.isAutocommit) await this.#begin(i)
       else if (isProbe(step)) this.#succeed({ ...NO_RESULT, columns: ['1'] })
+      else if (this.#endsRebuild(i, end)) await this.#runTogether([step, this.#steps[i + 1]!])
       else if (this.#successes >= SERIES_MIN && (await this.#runSeries(i, end))) continue
       else await this.#record(this.#sending([step], () => this.#session.run(step, this.#scope)))
     }
@@ -146,6 +147,23 @@ export class StepRunner {
       case 'is_autocommit':
         return this.#session.isAutocommit
     }
+  }
+
+  /** Whether the step at `index` drops a table, which would leave orphans until the next step. */
+  #endsRebuild(index: number, end: number): boolean {
+    const [{ parsed }, next] = [this.#steps[index]!, this.#steps[index + 1]]
+    if (parsed.verb !== 'drop' || index + 1 >= end || !next || next.refusal) return false
+    if (!this.#session.isAutocommit || !this.#session.hasForeignKeys) return false
+    const isDue = !next.condition || followsSuccess(next.condition, index)
+    return isDue && next.parsed.kind === 'write' && replacesTable(parsed.sql, next.parsed.sql)
+  }
+
+  /** Runs steps as one transaction. If that fails, the first step gets the error. */
+  async #runTogether(steps: readonly Step[]): Promise<void> {
+    await this.#sending(steps, () => this.#session.runBlock(steps, 'commit', this.#scope)).then(
+      (results) => results.forEach((result) => this.#succeed(result)),
+      (error: unknown) => this.#fail(toSqlError(error)),
+    )
   }
 
   /**

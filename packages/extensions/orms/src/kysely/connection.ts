@@ -169,6 +169,7 @@ export class QuorumliteConnection implements DatabaseConnection {
         'this connection already has an open transaction',
       )
     }
+    await this.#migrator?.commitDrop()
     const options = this.#migrator?.hasEnded === false ? this.#migrator.beginOptions : this.#options
     this.#transaction = await this.#database.begin({ ...options, readOnly })
   }

@@ -2,26 +2,28 @@ import type { BeginOptions, Database, OpenTransaction, OperationOptions } from '
 import {
   MIGRATION_TIMEOUT_MS,
   NO_RESULT,
+  type ParsedSql,
+  parseScript,
   parseSql,
   type RunResult,
   SqlSession,
   type SqlSessionOptions,
 } from '@quorumlite/client/internal'
 import {
-  findNewFault,
-  type ForeignKeyFaults,
+  FOREIGN_KEYS_UNSET,
   QuorumliteError,
-  readForeignKeyFaults,
+  replacesTable,
   type SqlParameters,
+  type TableWrite,
 } from '@quorumlite/wire'
 import { fromDriverRows } from './adapter-values.ts'
+import { MigrationFaults } from './migration-faults.ts'
 import type { AdapterOptions } from './run-statement.ts'
 
 /**
  * Executes the statements of one run of Kysely's Migrator or of `inMigration` under the foreign key
- * rules of docs/guides/migrations.md:
- * foreign keys are off at first, DROP TABLE never changes child rows, and new
- * violations are an error. A run that writes nothing checks nothing. The statements run in an SQL
+ * rules of docs/reference/migrations.md#foreign-keys. A run that writes nothing checks nothing.
+ * The statements run in an SQL
  * session, so a migration may send BEGIN, COMMIT, ROLLBACK and savepoints, and also VACUUM.
  */
 export class MigratorRun {
@@ -35,10 +37,15 @@ export class MigratorRun {
   readonly #session: SqlSession<object>
   /** The session within the transaction that Kysely has opened last. */
   #nestedSession: SqlSession<object> | undefined
-  /** The foreign key violations that existed before the first write of a transaction. */
-  readonly #beforeTransaction = new WeakMap<OpenTransaction, ForeignKeyFaults>()
-  /** The foreign key violations that existed before the first write outside of a transaction. */
-  #beforeLoneWrites: ForeignKeyFaults | undefined
+  readonly #faultsOf = new WeakMap<OpenTransaction, MigrationFaults>()
+  /** Follows the writes outside of transactions. */
+  #loneFaults: MigrationFaults | undefined
+  /** Whether a statement of the run has set `foreign_keys`. */
+  #hasSetForeignKeys = false
+  /** The settings that have been on at any time. */
+  readonly #settingsOn = new Set<string>()
+  /** A DROP TABLE outside of transactions whose commit waits, because a rename may complete a rebuild. */
+  #heldDrop: string | undefined
   #needsVacuum = false
   /** Whether the last statement other than a query has failed. */
   #hasFailed = false
@@ -58,6 +65,7 @@ export class MigratorRun {
       beforeCommit: (transaction) => this.beforeCommit(transaction),
     }
     this.#session = new SqlSession(this.#sessionOptions)
+    for (const { name, on } of this.#session.settings) if (on) this.#settingsOn.add(name)
   }
 
   /** Whether a migration has sent BEGIN within the run's transaction, and has not ended it. */
@@ -87,21 +95,37 @@ export class MigratorRun {
     }
     const isQuery = parsed.kind === 'read' && parsed.verb !== 'pragma'
     this.#hasFailed ||= !isQuery
-    if (session.transaction) {
-      if (!isQuery && parsed.kind !== 'rollback') await this.#prepare(session.transaction)
-    } else if (parsed.kind === 'write' || parsed.kind === 'script')
-      this.#beforeLoneWrites ??= await this.#readFaults(this.#database)
-    const result = await session.run({ parsed, params }, { signal })
+    const mayWrite = parsed.kind === 'write' || parsed.kind === 'script'
+    const isUnset = !this.#hasSetForeignKeys
+    if (!replacesTable(this.#heldDrop ?? '', sql)) await this.commitDrop()
+    const open = this.#heldDrop === undefined ? session.transaction : undefined
+    if (open && !isQuery && parsed.kind !== 'rollback') await this.#prepare(open)
+    this.#followPragmas(parsed)
+    const faults = mayWrite ? await this.#faultsFor(open) : undefined
+    const writes = (await faults?.note(sql, this.#settingsOn)) ?? []
+    const run = (): Promise<RunResult<object>> => session.run({ parsed, params }, { signal })
+    const result = await (open ? run() : this.#runLone(parsed, writes, isUnset, run))
     this.#hasFailed &&= isQuery
     return { ...result, rows: fromDriverRows(result.rows) }
   }
 
+  /**
+   * Commits a DROP TABLE that has waited for the next statement. Call this before a transaction begins.
+   *
+   * @throws QuorumliteError if the drop leaves orphans
+   */
+  async commitDrop(): Promise<void> {
+    if (this.#heldDrop === undefined) return
+    this.#heldDrop = undefined
+    await this.#session.commitHeld()
+  }
+
   /** @throws QuorumliteError if the transaction has caused a new foreign key violation */
   async beforeCommit(transaction: OpenTransaction): Promise<void> {
-    const before = this.#beforeTransaction.get(transaction)
-    if (!before) return
+    const faults = this.#faultsOf.get(transaction)
+    if (!faults) return
     await transaction.execute('PRAGMA defer_foreign_keys = OFF')
-    const fault = findNewFault(before, await this.#readFaults(transaction))
+    const fault = await faults.findNew()
     if (fault) throw fault
   }
 
@@ -124,49 +148,75 @@ export class MigratorRun {
    */
   async end(transaction: OpenTransaction | undefined): Promise<void> {
     this.hasEnded = true
+    await this.commitDrop()
     if (!this.#session.isAutocommit) {
       await this.#session.rollback().catch(() => undefined)
       if (this.#hasFailed) return
       const message = 'a migration was rolled back because it issued BEGIN without a COMMIT'
       throw new QuorumliteError('INVALID_MIGRATIONS', message)
     }
-    if (transaction && this.#beforeTransaction.has(transaction)) {
+    if (transaction && this.#faultsOf.has(transaction)) {
       // This fails only if the transaction has ended, which its commit reports.
       await transaction.execute('PRAGMA foreign_keys = ON').catch(() => undefined)
     }
     // After a failed statement the check is skipped, because Kysely would report a violation
     // instead of the error that ended the migration.
-    if (!this.#beforeLoneWrites || this.#hasFailed) return
-    const fault = findNewFault(this.#beforeLoneWrites, await this.#readFaults(this.#database))
+    const fault = this.#hasFailed ? undefined : await this.#loneFaults?.findNew()
     if (!fault) return
     const message = `the migrations were committed without a transaction, but ${fault.message}`
     const hint = 'Run `PRAGMA foreign_key_check` to list the affected rows, and then fix them.'
     throw new QuorumliteError(fault.code, message, { hint, details: fault.details })
   }
 
-  /**
-   * Once for each transaction, records the existing violations and sets the pragmas as for a batch
-   * with the `migration` option. Once foreign keys have been off in a transaction, the node keeps
-   * DROP TABLE from changing child rows.
-   */
+  /** Once for each transaction, sets the pragmas as for a batch with the `migration` option. */
   async #prepare(transaction: OpenTransaction): Promise<void> {
-    if (this.#beforeTransaction.has(transaction)) return
-    const before = await this.#readFaults(transaction)
-    const settings = `PRAGMA foreign_keys = OFF; PRAGMA defer_foreign_keys = ON; PRAGMA foreign_keys = ${this.#session.hasForeignKeys}`
-    await transaction.execute(settings)
-    this.#beforeTransaction.set(transaction, before)
+    if (this.#faultsOf.has(transaction)) return
+    const faults = await MigrationFaults.start(transaction, this.#options)
+    const foreignKeys = this.#hasSetForeignKeys
+      ? `PRAGMA foreign_keys = ${this.#session.hasForeignKeys}`
+      : FOREIGN_KEYS_UNSET
+    await transaction.execute(`${foreignKeys}; PRAGMA defer_foreign_keys = ON`)
+    this.#faultsOf.set(transaction, faults)
   }
 
-  async #readFaults(target: Pick<Database, 'query'>): Promise<ForeignKeyFaults> {
-    const options = { ...this.#options, values: true } as const
-    const queries = readForeignKeyFaults()
-    let step = queries.next()
-    while (!step.done) {
-      step = await target.query(step.value, [], options).then(
-        (rows) => queries.next(rows),
-        (error: unknown) => queries.throw(error),
-      )
+  async #faultsFor(transaction: OpenTransaction | undefined): Promise<MigrationFaults> {
+    if (transaction) return this.#faultsOf.get(transaction)!
+    return (this.#loneFaults ??= await MigrationFaults.start(this.#database, this.#options))
+  }
+
+  #followPragmas(parsed: ParsedSql): void {
+    for (const each of parsed.kind === 'script' ? parseScript(parsed.sql) : [parsed]) {
+      if (each.kind !== 'setting') continue
+      this.#hasSetForeignKeys ||= each.name === 'foreign_keys'
+      if (each.on) this.#settingsOn.add(each.name)
     }
-    return step.value
+  }
+
+  /**
+   * Runs a statement outside of the migration's transactions. A delete gets a transaction of its own, in
+   * which the node refuses to skip ON DELETE actions, and the end of a rebuild shares one.
+   */
+  async #runLone(
+    { sql, verb }: ParsedSql,
+    writes: readonly TableWrite[],
+    isUnset: boolean,
+    run: () => Promise<RunResult<object>>,
+  ): Promise<RunResult<object>> {
+    const session = this.#session
+    const holdsDrop = verb === 'drop' && writes[0]?.kind === 'drop' && session.hasForeignKeys
+    const mayDelete = isUnset && writes.some(({ kind }) => kind === 'delete')
+    if (!holdsDrop && !mayDelete && this.#heldDrop === undefined) return run()
+    this.#heldDrop = undefined
+    try {
+      await session.hold()
+      if (mayDelete) await session.useTransaction({}, (tx) => tx.execute(FOREIGN_KEYS_UNSET))
+      const result = await run()
+      if (holdsDrop) this.#heldDrop = sql
+      else await session.commitHeld()
+      return result
+    } catch (error) {
+      session.close()
+      throw error
+    }
   }
 }

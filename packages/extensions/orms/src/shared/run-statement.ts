@@ -56,8 +56,7 @@ export async function runStatement<T extends object>(
 ): Promise<RunResult<T>> {
   const parameters = toDriverParameters(params)
   if (!isRead(sql)) {
-    const text =
-      target instanceof TransactionLevel ? keepingForeignKeys(sql, target.initialPragmas) : sql
+    const text = target instanceof TransactionLevel ? keepingForeignKeys(sql) : sql
     const result = await target.execute<T>(text, parameters, options)
     return { ...result, rows: fromDriverRows(result.rows) }
   }

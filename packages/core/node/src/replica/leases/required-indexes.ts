@@ -17,6 +17,7 @@ const INVISIBLE_KINDS: ReadonlySet<EntryPayload['body']['kind']> = new Set([
   'keepSessions',
   'closeSession',
   'claimRequest',
+  'reportForeignKeys',
   'notExecuted',
   'fragment',
 ])

@@ -50,6 +50,7 @@ import {
   ownsGrants,
 } from './fleet/index.ts'
 import { MemberTable } from './member-table.ts'
+import { ForeignKeysLeftOff } from './foreign-keys-left-off.ts'
 import { FragmentedCommits } from './fragmented-commits.ts'
 import { termStartsAfter } from './term-starts.ts'
 import { RequestClaims } from './request-claims.ts'
@@ -89,6 +90,7 @@ export class StateMachine {
   databases: DatabaseCatalog = new DatabaseCatalog()
   members: MemberTable = new MemberTable()
   fragments: FragmentedCommits = new FragmentedCommits()
+  foreignKeysLeftOff: ForeignKeysLeftOff = new ForeignKeysLeftOff()
   /** Set if the cluster is a part of a fleet. */
   fleet: FleetState | undefined = undefined
   appliedIndex = 0
@@ -127,6 +129,7 @@ export class StateMachine {
     this.sessions = SessionTable.decode(state.sessions)
     this.claims = RequestClaims.decode(state.requestClaims)
     this.databases = DatabaseCatalog.decode(databases, nextDatabaseId, databasePagesMax, state)
+    this.foreignKeysLeftOff = new ForeignKeysLeftOff(state.foreignKeysLeftOff)
     this.fleet = state.fleet
     this.databases.isUnconfirmed = Boolean(state.fleet?.unconfirmedIndex)
     this.members = MemberTable.decode(state)
@@ -150,6 +153,7 @@ export class StateMachine {
       timeMs: this.timeMs,
       termStarts: this.termStarts,
       fleet: this.fleet,
+      foreignKeysLeftOff: this.foreignKeysLeftOff.encode(),
       databases: this.databases.encode(),
       ...this.databases.encodeDrafts(),
       sessions: this.sessions.encode(),
@@ -240,6 +244,11 @@ export class StateMachine {
         return NONE
       case 'eraseResults':
         this.sessions.eraseResults()
+        return NONE
+      case 'reportForeignKeys':
+        this.foreignKeysLeftOff.apply(payload.body.value, ({ database, token }) =>
+          Boolean(this.databases.get(database) && (token === '' || this.access.token(token))),
+        )
         return NONE
       case 'notExecuted':
         return this.#completeAsNotExecuted(entry, payload.body.value.request)

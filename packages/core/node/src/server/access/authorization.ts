@@ -34,6 +34,7 @@ export function authorize(
       )
     // A report affects only the writes of its own token.
     case 'reportForeignKeys':
+      return needsAccess(principal, 'write', value.database)
     case 'locate':
       return needsAccess(principal, 'read', value.database)
     // Raw pages need the role `admin`, because their free space contains deleted rows.

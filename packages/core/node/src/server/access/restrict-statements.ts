@@ -11,7 +11,6 @@ import {
   encodeStatement,
   encodeWrite,
   formatRestriction,
-  KEEP_CHILD_ROWS,
   type QueryRequest,
   QuorumliteError,
   type Statement,
@@ -90,7 +89,5 @@ export function restrictWrites(principal: Principal, writes: EncodedWrites): Enc
 }
 
 function restricted(restriction: string, statement: Statement): Statement {
-  // This precedes a DROP, which will be denied. The error has to name that statement.
-  const sql = statement.sql === KEEP_CHILD_ROWS ? 'PRAGMA foreign_keys = ON' : statement.sql
-  return { ...statement, sql: restriction + sql }
+  return { ...statement, sql: restriction + statement.sql }
 }

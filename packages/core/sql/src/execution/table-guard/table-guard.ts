@@ -3,15 +3,16 @@
 // docs/reference/pragmas.md#dropping-and-rebuilding-tables
 
 import type { Connection } from '@quorumlite/sqlite'
-import { ChildRows } from './child-rows.ts'
+import { DroppedParents, runQueries } from '@quorumlite/wire'
 import { OwnTables } from './own-tables.ts'
 import { isTemporaryTable, hasTable } from './schema-queries.ts'
 import type { SchemaChange } from './schema-change.ts'
 
 /** The settings in force for a statement. */
 export interface GuardSettings {
-  /** `on again` means that foreign keys have been off earlier in the transaction. */
-  readonly foreignKeys: 'on' | 'off' | 'on again'
+  readonly hasForeignKeys: boolean
+  /** Whether a drop may leave orphans although foreign keys are on. */
+  readonly allowsOrphans: boolean
   readonly isSchemaWritable: boolean
 }
 
@@ -22,12 +23,11 @@ export interface GuardSettings {
  */
 export class TableGuard {
   readonly #connection: Connection
-  readonly #childRows: ChildRows
+  readonly #parents = new DroppedParents()
   readonly #ownTables: OwnTables
 
   constructor(connection: Connection) {
     this.#connection = connection
-    this.#childRows = new ChildRows(connection)
     this.#ownTables = new OwnTables(connection)
   }
 
@@ -36,13 +36,16 @@ export class TableGuard {
     if (change.kind === 'dropTrigger' || !this.#changesStoredTable(change)) return run()
     const { name } = change
     if (!settings.isSchemaWritable) this.#ownTables.note(name, change.kind !== 'alterColumns')
-    return change.kind === 'dropTable' ? this.#dropTable(name, settings, run) : run()
+    if (change.kind === 'dropTable') return this.#dropTable(name, settings, run)
+    const result = run()
+    if (change.kind === 'renameTable') this.#parents.noteRename(name, change.to)
+    return result
   }
 
   /** @throws QuorumliteError STATEMENT_REFUSED if the transaction must not be committed */
   beforeCommit(): void {
     this.#ownTables.check()
-    this.#childRows.check()
+    runQueries(this.#connection, this.#parents.check())
   }
 
   #changesStoredTable({ schema, name }: SchemaChange): boolean {
@@ -51,12 +54,10 @@ export class TableGuard {
   }
 
   /** With foreign keys on, SQLite deletes the rows of a table first, which runs their actions. */
-  #dropTable<T>(name: string, { foreignKeys }: GuardSettings, run: () => T): T {
-    if (foreignKeys === 'off') return run()
-    // `on again` counts as off. Drizzle turns foreign keys on after the first of several tables
-    // that it rebuilds, which SQLite ignores in a transaction.
-    if (foreignKeys === 'on' && !this.#childRows.noteTableDrop(name)) return run()
+  #dropTable<T>(name: string, { hasForeignKeys, allowsOrphans }: GuardSettings, run: () => T): T {
     const connection = this.#connection
+    if (!hasForeignKeys) return run()
+    if (!allowsOrphans && !runQueries(connection, this.#parents.noteDrop(name))) return run()
     connection.set('foreign_keys', false)
     try {
       return run()

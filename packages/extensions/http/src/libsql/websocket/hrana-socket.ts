@@ -47,6 +47,8 @@ export class HranaSocket {
   readonly #stored = new StoredSql()
   readonly #streams = new Map<number, SocketStream>()
   readonly #cursors = new Map<number, SocketStream>()
+  /** The streams that the client has closed, each with a promise that resolves when it has ended. */
+  readonly #closing = new Map<SocketStream, Promise<void>>()
   #login: { readonly token: string; readonly caller: TokenClient } | undefined
   #pending = 0
   #pendingBytes = 0
@@ -168,7 +170,7 @@ export class HranaSocket {
         const stream = find(this.#streams, request.stream_id, 'stream')
         this.#streams.delete(request.stream_id)
         if (stream.cursorId !== undefined) this.#cursors.delete(stream.cursorId)
-        return { stream, run: () => stream.close() }
+        return this.#planClose(stream)
       }
       case 'fetch_cursor': {
         const stream = find(this.#cursors, request.cursor_id, 'cursor')
@@ -190,6 +192,18 @@ export class HranaSocket {
     }
   }
 
+  /** A client does not wait for the response, so a failure has to end the connection. */
+  #planClose(stream: SocketStream): Task {
+    const ended = Promise.withResolvers<void>()
+    this.#closing.set(stream, ended.promise)
+    stream.enqueue(async () => {
+      await stream.stream.session.end().catch((error: unknown) => this.#fail(error))
+      this.#closing.delete(stream)
+      ended.resolve()
+    })
+    return { stream, run: () => stream.close() }
+  }
+
   async #planStatements(
     request: Exclude<
       Extract<SocketRequest, { stream_id: number }>,
@@ -198,6 +212,9 @@ export class HranaSocket {
     scope: RequestScope,
   ): Promise<Task> {
     const { exchange } = scope
+    // The statements must not overtake the report of a pragma that was meant for them.
+    for (const [closed, ended] of this.#closing)
+      if (closed.stream.session.memory.hasUnusedOff) await ended
     const stream = find(this.#streams, request.stream_id, 'stream')
     if (stream.cursorId !== undefined) throw badRequest('the stream has an open cursor')
     if (request.type === 'open_cursor') {
