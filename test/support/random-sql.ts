@@ -189,6 +189,7 @@ export class RandomSql {
     const { name, columns } = this.#pick(tables)
     const values = [0, 1, 2, 3].map((i) => quote(columns[i % columns.length]!))
     return [
+      "pragma quorumlite_overrides = 'allow-loss'",
       'drop trigger if exists purge',
       `create table rebuilt ${this.#shape()}`,
       `insert or ignore into rebuilt (k, u, v, w) select ${values.join(', ')} from ${quote(name)}`,

@@ -44,6 +44,23 @@ test('the file equals the database after random SQL and restarts, without a relo
     expect(queryFile(path, 'pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
   }))
 
+test('the file has the index that a rebuild in single statements keeps', () =>
+  run(async ({ db }) => {
+    await db.execute(`${NOTES}; create unique index one on note (body)`)
+    await enableChanges(db)
+    await using replica = await replicate(db, path)
+    const indexesAfter = async (script: string) => {
+      for (const sql of script.split(';')) await db.execute(sql)
+      await replica.catchUp()
+      return queryFile(path, "select name from pragma_index_list('note')")
+    }
+    const rebuild = `create table c (id integer primary key, title); insert into c select * from note;
+      drop table note; alter table c rename to note`
+    expect(await indexesAfter(rebuild)).toEqual([{ name: 'quorumlite_kept_one' }])
+    expect(await indexesAfter('create unique index one on note (title)')).toEqual([{ name: 'one' }])
+    expect(replica.warned('failed')).toEqual([])
+  }))
+
 test('values keep their types and bytes, and triggers and cascades do not run again', () =>
   run(async ({ db }) => {
     const values = `(9223372036854775807), (-9223372036854775808), (2.0), (2), (0.1), (9e999), (x''), (''),

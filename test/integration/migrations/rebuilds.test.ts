@@ -162,8 +162,8 @@ describe('a table with a trigger and a unique index', () => {
     )
     const sql = `drop trigger noted; create view v as select id, note as n from T; insert into c select * from v;
       drop view v; alter table c rename a to b; drop table T; alter table c rename to T`
-    await expect(on.execute(sql)).rejects.toMatchObject(REFUSED)
-    await on.execute(`${sql}; create unique index other on T (b)`)
+    await on.execute(sql)
+    await expect(on.execute("insert into T (b) values ('A'), ('a')")).rejects.toThrow('UNIQUE')
   })
 
   test('has an override that holds for one migration, and that its error shows', async () => {
@@ -188,6 +188,21 @@ describe('a table with a trigger and a unique index', () => {
     )
     await on.shell(`begin; ${pragma}; ${rebuild}; commit;`)
   })
+})
+
+test('what one rebuild has kept can be removed by name later in its transaction', async () => {
+  const rebuild = (
+    definition: string,
+  ) => `create table c (${definition}); insert into c select * from u;
+    drop table u; alter table c rename to u`
+  await on.execute('create table u (a unique, b unique)')
+  await on.run(
+    on.db.batch([
+      `${rebuild('a, b unique')}; create unique index i on u (a); drop index i`,
+      `pragma quorumlite_overrides = 'allow-loss'; ${rebuild('a, b')}`,
+    ]),
+  )
+  expect(await on.rows("select name from pragma_index_list('u')")).toEqual([])
 })
 
 test('rowids stay for a contentless index that triggers fill', async () => {

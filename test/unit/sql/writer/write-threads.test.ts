@@ -384,7 +384,7 @@ describe('scratch files', () => {
     await expectToWork(pagesMax, 'SELECT count(*) FROM (SELECT v FROM t ORDER BY v DESC LIMIT -1)')
     await expectToWork(
       pagesMax,
-      'BEGIN; CREATE TEMP TABLE x AS SELECT * FROM t ORDER BY v DESC; DROP TABLE t; CREATE TABLE t (id, v NOT NULL);' +
+      'BEGIN; CREATE TEMP TABLE x AS SELECT * FROM t ORDER BY v DESC; DROP TABLE t; CREATE TABLE t (id INTEGER PRIMARY KEY, v NOT NULL);' +
         'INSERT INTO t SELECT * FROM x ORDER BY id; DROP TABLE x; COMMIT',
     )
     await expectToWork(2 * pagesMax, 'CREATE INDEX by_v ON t (v)')

@@ -21,7 +21,7 @@ export function overridesPragma(overrides: readonly NodeOverride[]): string {
 
 /** The end of a refusal's hint. A migrator replaces it with the way to override for one migration. */
 export function overrideAdvice(override: NodeOverride): string {
-  return `run ${overridesPragma([override])} first, in the same transaction`
+  return `run ${overridesPragma([override])} first, in the same transaction (for an ORM's migration, see docs/reference/orms.md#overriding-a-refusal)`
 }
 
 /**

@@ -26,7 +26,8 @@ interface Notes {
   /** Set when a table with a copy is dropped. */
   former?: FormerTable
   readonly named: Set<string>
-  allowsLoss?: boolean
+  /** True if its rebuild needs no comparison: it has had one, or it has an override. */
+  isAccepted?: boolean
 }
 
 type Table = TracedTable<Notes>
@@ -127,16 +128,20 @@ export class RebuildGuard {
   beforeCommit(isOneWrite: boolean): SeenTables | undefined {
     const traced = this.#traced
     if (!traced) return this.#seen
+    const createdEarlier = this.#seen?.created ?? 0
+    const standIns = new Set<string>()
     const rebuilt = traced.all.flatMap((table) =>
-      predecessorsOf(table).map((old) => this.#compare(old, table)),
+      predecessorsOf(table).map((old) => {
+        const compared = this.#compare(old, table)
+        // A rebuild that has begun in an earlier transaction may also go on in a later one.
+        if (table.number > createdEarlier && !isOneWrite) return compared
+        for (const { standIn } of compared.losses) if (standIn) standIns.add(standIn)
+        return withoutIndexes(compared)
+      }),
     )
-    if (!isOneWrite) refuseLosses(rebuilt)
-    else {
-      refuseLosses(rebuilt.map(withoutIndexes))
-      this.#checkDrop()
-      const standIns = rebuilt.flatMap(({ losses }) => losses.map(({ standIn }) => standIn!))
-      for (const sql of new Set(standIns)) this.#execute(sql)
-    }
+    refuseLosses(rebuilt)
+    if (isOneWrite) this.#checkDrop()
+    for (const sql of standIns) this.#execute(sql)
     return traced.commit()
   }
 
@@ -162,6 +167,7 @@ export class RebuildGuard {
     if (step.kind === 'copy' || step.kind === 'otherSchemaChange') return undefined
     if (step.kind === 'createIndex') return () => this.#dropStandIn(step.name)
     if (step.kind === 'replace') {
+      for (const table of this.#traced?.all ?? []) this.#settle(table)
       return () => {
         this.#noteNamed(step.name)
         this.#dropStandIn(step.name)
@@ -190,6 +196,7 @@ export class RebuildGuard {
       }
     }
     if (!isTemporary && !hasTable(connection, step.name)) return undefined
+    this.#settle(this.#tables.get(table))
     if (step.kind !== 'renameTable') return this.#prepareDrop(table, allowsLoss)
     return () => {
       this.#hasFreedName ||= !isTemporary
@@ -206,7 +213,19 @@ export class RebuildGuard {
       this.#tables.drop(table)
       this.#hasFreedName ||= table.schema === 'main'
       this.#lastDropped = former && dropped
-      if (former) dropped.notes = { former, named: dropped.notes?.named ?? new Set(), allowsLoss }
+      if (former)
+        dropped.notes = { former, named: dropped.notes?.named ?? new Set(), isAccepted: allowsLoss }
+    }
+  }
+
+  /**
+   * Is called before a table may lose something. If its rebuild has kept everything so far, later
+   * changes are judged against the table itself, and no longer against its predecessors.
+   */
+  #settle(table: Table): void {
+    for (const old of predecessorsOf(table)) {
+      if (old.notes?.former && this.#compare(old, table).losses.length === 0)
+        old.notes.isAccepted = true
     }
   }
 
@@ -224,7 +243,7 @@ export class RebuildGuard {
     const connection = this.#connection
     for (const old of predecessorsOf(table)) {
       const notes = (old.notes ??= { named: new Set() })
-      notes.allowsLoss ||= allowsLoss
+      notes.isAccepted ||= allowsLoss
       const kept = old.name === undefined ? undefined : readDefinition(connection, old.name)
       const counter = kept ? readCounter(connection, kept) : notes.former?.counter
       const definition = counter && readDefinition(connection, table.name!)
@@ -263,8 +282,8 @@ export class RebuildGuard {
   }
 
   #compare(old: Table, table: Table, hasConstraints: boolean = true): Compared {
-    const { former, named = new Set<string>(), allowsLoss } = old.notes ?? {}
-    const before = allowsLoss ? undefined : old.name === undefined ? former : this.#describe(old)
+    const { former, named = new Set<string>(), isAccepted } = old.notes ?? {}
+    const before = isAccepted ? undefined : old.name === undefined ? former : this.#describe(old)
     const after = before && readDefinition(this.#connection, table.name!)
     if (!before || !after) return { name: table.name!, losses: [] }
     const links = table.links.filter(({ original }) => original === old)
@@ -287,20 +306,20 @@ function withoutIndexes({ name, losses }: Compared): Compared {
 function refuseLosses(compared: readonly Compared[], ...advice: string[]): void {
   const lossy = compared.filter(({ losses }) => losses.length > 0)
   if (lossy.length === 0) return
-  const sentences = lossy.map(
-    ({ name, losses }) =>
-      `rebuilding table ${name} would drop ${losses.map(({ what }) => what).join(', ')}`,
-  )
+  const sentences = [...Map.groupBy(lossy, ({ name }) => name)].map(([name, ofTable]) => {
+    const lost = new Set(ofTable.flatMap(({ losses }) => losses.map(({ what }) => what)))
+    return `rebuilding table ${name} would drop ${[...lost].join(', ')}`
+  })
   const all = lossy.flatMap(({ losses }) => losses)
   const remedies = new Set(all.map(({ remedy }) => remedy))
-  const conversions = all.flatMap(({ conversion }) => conversion ?? []).join('; ')
+  const conversions = [...new Set(all.flatMap(({ conversion }) => conversion ?? []))].join('; ')
   const hint = [
     ...advice,
     shorten([...remedies].join(' ')),
     `To accept the loss, ${overrideAdvice('allow-loss')}.`,
     conversions && shorten(`To convert the decimals on purpose, first run: ${conversions}`),
   ]
-  const message = [...new Set(sentences)].join('; ')
+  const message = sentences.join('; ')
   throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: hint.join(' ').trimEnd() })
 }
 
