@@ -215,6 +215,24 @@ describe('a late migration', () => {
     )
   })
 
+  test.each([false, true])(
+    'cannot finish a rebuild that another began (earlier call: %s)',
+    async (isSplit) => {
+      const db = await databaseWith()
+      const deployed = { 1: USERS, 5: PHONE }
+      await migrate(db, list(deployed))
+      const renaming = { ...deployed, 2: 'alter table main.Users rename to old' }
+      if (isSplit) await migrate(db, list(renaming))
+      const merged = list({
+        ...renaming,
+        3: 'create table users (id integer primary key, name); insert into users select id, name from old',
+      })
+      const error = await migrate(db, merged).catch((it) => it)
+      expect(error).toMatchObject(refusal('migration 3 would drop or rebuild table Users'))
+      expect((await migrate(db, merged, optionsIn(error))).applied).toEqual(['3'])
+    },
+  )
+
   test('may rename a table that has a change feed, a trigger and a view', async () => {
     const db = await databaseWith()
     const others = `create view names as select name from users;

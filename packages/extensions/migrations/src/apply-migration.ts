@@ -9,7 +9,7 @@ import {
   shortenMessage,
   SKIPPED_ACTION,
 } from '@quorumlite/wire'
-import { END_DROP_CHECK, mayDrop, notingDrops, START_DROP_CHECK } from './drop-check.ts'
+import { END_DROP_CHECK, mayDrop, notingDrops, startDropCheck } from './drop-check.ts'
 import { expandAlterColumn } from './expand-alter-column.ts'
 import { type MigrationScript, parseMigration, type ScriptPart } from './migration-script.ts'
 import { adviseFor, passOverride } from './overrides.ts'
@@ -33,6 +33,8 @@ export interface PendingMigration extends Migration {
    * existing table or column.
    */
   readonly overtakenBy?: string | undefined
+  /** The names that other late migrations have freed by a rename. It must not give one to a table. */
+  readonly freedNames?: readonly string[]
   readonly nodeOverrides?: readonly NodeOverride[]
   /** The value of `foreign_keys` with which an override lets the migration begin. */
   readonly foreignKeys?: boolean | undefined
@@ -161,16 +163,16 @@ function toSteps(
       statement,
     })
     const { parts } = scripts[i]!
-    const { foreignKeys } = migration
-    const isChecked = migration.overtakenBy !== undefined && parts.some(({ sql }) => mayDrop(sql))
-    const { nodeOverrides = [] } = migration
+    const { overtakenBy, freedNames = [], nodeOverrides = [], foreignKeys } = migration
+    const isChecked =
+      overtakenBy !== undefined && (freedNames.length > 0 || parts.some(({ sql }) => mayDrop(sql)))
     const override = (list: readonly NodeOverride[]): Step[] =>
       nodeOverrides.length > 0 ? [step('setup', overridesPragma(list))] : []
     return [
       step('setup', i === 0 ? createTable : INITIAL_SETTINGS),
       ...migration.inserts.map((insert) => step('record', insert)),
       ...(foreignKeys === undefined ? [] : [step('setup', `PRAGMA foreign_keys = ${foreignKeys}`)]),
-      ...(isChecked ? [step('setup', START_DROP_CHECK)] : []),
+      ...(isChecked ? [step('setup', startDropCheck(freedNames))] : []),
       ...override(nodeOverrides),
       ...parts.map((part) => ({ ...step(isChecked ? 'checkedScript' : 'script', part.sql), part })),
       ...override([]),

@@ -3,7 +3,7 @@
 // migration also undoes the notes of what it undoes.
 
 import { parseScript } from '@quorumlite/client/internal'
-import { firstWord } from '@quorumlite/wire'
+import { firstTokens, firstWord, foldName, quoteText, unquoteName } from '@quorumlite/wire'
 
 const NOTES = 'quorumlite_former_tables'
 
@@ -16,11 +16,18 @@ const COLUMNS = `iif(s.rootpage = 0, '[]',
 /**
  * A table is identified by the rowid of its schema row, which ALTER TABLE keeps. `sql` and `columns`
  * are its latest known definition.
+ *
+ * @param freedNames names that count as those of existing tables, although they are free
  */
-export const START_DROP_CHECK: string = `create table temp.${NOTES} (
+export function startDropCheck(freedNames: readonly string[]): string {
+  return `create table temp.${NOTES} (
     id integer primary key, name, sql, former_columns, columns, loss) without rowid;
   insert into temp.${NOTES} select s.rowid, s.name, s.sql, ${COLUMNS}, ${COLUMNS}, null
-    from main.sqlite_schema s where ${IS_TABLE}`
+    from main.sqlite_schema s where ${IS_TABLE};
+  insert into temp.${NOTES} select -1 - key, value, null, '[]', '[]', null
+    from temp.json_each(${quoteText(JSON.stringify(freedNames))})
+    where value collate nocase not in (select name from main.sqlite_schema)`
+}
 
 /**
  * Notes what the last statement has dropped. It cannot wait until the end, because the next table
@@ -64,6 +71,17 @@ export function notingDrops(script: string): string {
   if (!mayDrop(script)) return script
   const statements = parseScript(script).map(({ sql }) => sql)
   return statements.flatMap((sql) => (isDropOrAlter(sql) ? [sql, NOTE_DROPS] : [sql])).join('\n;')
+}
+
+/** The tables that a script renames, by their old names. */
+export function renamedTables(script: string): string[] {
+  return parseScript(script).flatMap(({ sql }) => {
+    const words = firstWord(sql) === 'alter' ? firstTokens(sql, 7).map(({ text }) => text) : []
+    const at = words[3] === '.' ? 4 : 2
+    return foldName(words.slice(at + 1, at + 3).join(' ')) === 'rename to'
+      ? unquoteName(words[at]!)
+      : []
+  })
 }
 
 function isDropOrAlter(sql: string): boolean {

@@ -47,6 +47,23 @@ export function findLate(
   return late
 }
 
+/**
+ * Returns the migrations that come before a late one, but have run or will run after a newer one too.
+ * Together with them, it can rebuild a table.
+ */
+export function lateBefore(
+  migration: LoadedMigration,
+  overtakenBy: string,
+  all: readonly LoadedMigration[],
+  { records, pending, done }: History,
+): LoadedMigration[] {
+  const earlier = all.slice(0, all.indexOf(migration)).filter(({ name }) => name !== overtakenBy)
+  const names = new Set(earlier.map(({ name }) => name))
+  const firstNewer = records.findIndex(({ name }) => !names.has(name) && !isRepeatable(name))
+  const since = new Set(firstNewer < 0 ? [] : records.slice(firstNewer).map(({ name }) => name))
+  return earlier.filter((it) => since.has(it.name) || (pending.includes(it) && !done.has(it)))
+}
+
 /** A summary or a file that its ORM does not list can be passed over without being applied. */
 function appliedOf(
   all: readonly LoadedMigration[],

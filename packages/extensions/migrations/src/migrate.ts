@@ -10,7 +10,8 @@ import { isNodeOverride, type OptionRules, QuorumliteError, rule } from '@quorum
 import { withoutLeftovers } from './ambiguous-files.ts'
 import { applicationTablesSql, findApplicationTable, needsBaseline } from './application-tables.ts'
 import { applyMigration, applyTogether, type PendingMigration } from './apply-migration.ts'
-import { findLate } from './late-migrations.ts'
+import { renamedTables } from './drop-check.ts'
+import { findLate, lateBefore } from './late-migrations.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
 import { isRepeatable } from './migration-name.ts'
 import {
@@ -148,6 +149,11 @@ export async function applyMissing(
   const tablesSql = mustBeEmpty ? applicationTablesSql(migrationsTable) : undefined
   const atStart = { records: [...records], pending: [...pending], done }
   let late = findLate(migrations, atStart, atStart)
+  const renamed = new Map<LoadedMigration, string[]>()
+  const renamedBy = (migration: LoadedMigration): string[] => {
+    if (!renamed.has(migration)) renamed.set(migration, renamedTables(upSection(migration)))
+    return renamed.get(migration)!
+  }
   const toBatch = (migration: LoadedMigration, i: number): PendingMigration => {
     const { name } = migration
     const version = records.length + 1 + i
@@ -156,10 +162,18 @@ export async function applyMissing(
     const ofOrm = orm?.insert([migration], hasBaseline ? 'ignore' : 'abort')
     const inserts = ofOrm ? [insert, ofOrm] : [insert]
     const overtakenBy = migration.overrides.includes('allow-drop') ? undefined : late.get(migration)
-    const foreignKeys = initialForeignKeys(name, migration.overrides)
-    const nodeOverrides = migration.overrides.filter(isNodeOverride)
-    const sql = upSection(migration)
-    return { name, sql, inserts, doubleQuotedStrings, overtakenBy, nodeOverrides, foreignKeys }
+    const history = { records, pending, done }
+    const alsoLate = overtakenBy ? lateBefore(migration, overtakenBy, migrations, history) : []
+    return {
+      name,
+      sql: upSection(migration),
+      inserts,
+      doubleQuotedStrings,
+      overtakenBy,
+      freedNames: alsoLate.flatMap(renamedBy),
+      nodeOverrides: migration.overrides.filter(isNodeOverride),
+      foreignKeys: initialForeignKeys(name, migration.overrides),
+    }
   }
   let batches = pending.map(toBatch)
   let successes = 0
