@@ -136,6 +136,15 @@ await test('sequelize: rebuilds lose no row with own hooks, or as the first call
   }
 })
 
+await test('sequelize: a rebuild that the hooks miss is refused if it would lose something', async () => {
+  const [db] = await createDatabase('missed')
+  await db.execute('create table t (a text, b text collate nocase); create index i on t (b)')
+  const sequelize = new Sequelize({ ...sequelizeOptions(db), logging: false })
+  const remove = () => sequelize.getQueryInterface().removeColumn('t', 'a')
+  await assert.rejects(remove(), /would drop collate nocase, index i/)
+  await remove()
+})
+
 await test('sequelize: overlapping rebuilds with own hooks lose no row', async () => {
   const [db] = await createDatabase('overlapping')
   await db.execute("create table t (a text, b text); insert into t values ('a', 'b')")

@@ -79,6 +79,7 @@ export {
 export type { ClientContext, DatabaseRouter, RoutedOptions } from './client-context.ts'
 export { RemoteDatabase, sendCaptureRequest } from './remote-database.ts'
 export { alterColumn } from './sql-text/alter-column.ts'
+export { rebuildTable, type RebuildTarget } from './sql-text/rebuild-table.ts'
 export { Deadline } from './timing/deadline.ts'
 export { Semaphore } from './timing/semaphore.ts'
 export { TransactionGuard } from './transactions/transaction-guard.ts'

@@ -3,7 +3,13 @@
 // wrong text would damage the database. This file gets the same result by recreating the object.
 
 import { NO_RESULT, parseSql, type RunResult, type SqlSession } from '@quorumlite/client/internal'
-import { allowingQuotedStrings, quoteName, quoteText, type SqlParameters } from '@quorumlite/wire'
+import {
+  allowingQuotedStrings,
+  overridesPragma,
+  quoteName,
+  quoteText,
+  type SqlParameters,
+} from '@quorumlite/wire'
 
 const SCHEMA_UPDATE =
   /^(\s*update\s+(?:\/\*.*?\*\/\s*)?)(?:main\.)?["`]?(sqlite_(?:master|schema))\b["`]?/i
@@ -74,6 +80,12 @@ async function replaceTable(query: Query, name: string, definition: string): Pro
   )
     await query(`DELETE FROM sqlite_sequence WHERE name = ${quoteText(name)};
       UPDATE sqlite_sequence SET name = ${quoteText(name)} WHERE name = '${FORMER}'`)
-  await query(`DROP TABLE ${FORMER}`)
+  // The edit itself names the constraints that go. It would not change any value, as a copy can.
+  const hasDecimals = await query(
+    `SELECT 1 FROM main.sqlite_schema WHERE name = '${FORMER}' AND sql LIKE '%collate%decimal%'`,
+  )
+  await query(
+    `${hasDecimals.length > 0 ? '' : `${overridesPragma(['allow-loss'])};`} DROP TABLE ${FORMER}`,
+  )
   for (const { sql } of dependents) await query(allowingQuotedStrings(sql))
 }

@@ -6,14 +6,15 @@
 //   DROP TABLE `t`;
 //   ... and so on, until it drops or renames `t_backup`.
 //
-// A row that is written after the INSERT would be lost. The hooks in sequelize.ts put a rebuild into
-// a transaction, but an application can replace them, and they cannot reach an instance before its
+// A row that is written after the INSERT would be lost. The hooks in sequelize.ts replace these
+// rebuilds, but an application can replace them, and they cannot reach an instance before its
 // first call. This file recognizes the statements of the rebuilds that the hooks have missed.
 
 import type { Database } from '@quorumlite/client'
 import { NO_RESULT, type RunResult } from '@quorumlite/client/internal'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, quoteText } from '@quorumlite/wire'
 import { inMigration } from './in-migration.ts'
+import { nameOf, parseTable, wordsOf } from './table-text.ts'
 
 const STEP =
   /^(?:PRAGMA TABLE_INFO\(`([^`]+)`\)$|(?:CREATE TABLE (?:IF NOT EXISTS )?|INSERT INTO |DROP TABLE (?:IF EXISTS )?|ALTER TABLE )`([^`]+?)(?:_backup)?`)/
@@ -97,7 +98,9 @@ export class SequelizeRebuilds {
         const { rows } = await this.#runSql(`PRAGMA TABLE_INFO(\`${table}\`)`)
         if (JSON.stringify(rows) !== columns)
           throw conflict(`the columns of table ${table} changed while Sequelize was rebuilding it`)
+        const before = await this.#readSchema(table)
         for (const sql of [dropCopy, ...statements]) await this.#runSql(sql)
+        refuseLoss(table, before, await this.#readSchema(table))
       })
     } catch (error) {
       // The next attempt would add its rows to those of the first copy.
@@ -105,6 +108,46 @@ export class SequelizeRebuilds {
       throw error
     }
   }
+
+  async #readSchema(table: string): Promise<TableSchema> {
+    const { rows } = await this.#runSql(`SELECT name, sql FROM main.sqlite_schema
+      WHERE tbl_name = ${quoteText(table)} COLLATE NOCASE AND sql NOT NULL AND type <> 'trigger'
+      ORDER BY type <> 'table'`)
+    const [own, ...indexes] = rows as { name: string; sql: string }[]
+    return { sql: own!.sql, indexes: indexes.map(({ name }) => name) }
+  }
+}
+
+interface TableSchema {
+  readonly sql: string
+  readonly indexes: readonly string[]
+}
+
+/** Sequelize's description of a table lacks much. NOT NULL is exact in it, so a change is intended. */
+function refuseLoss(table: string, before: TableSchema, after: TableSchema): void {
+  const [old, next] = [parseTable(before.sql), parseTable(after.sql)]
+  const names = next.columns.map(({ name }) => nameOf(name))
+  const columns = old.columns.filter(
+    ({ name }) => names.length === old.columns.length || names.includes(nameOf(name)),
+  )
+  const present = [...next.columns.flatMap(({ clauses }) => clauses), ...next.constraints].map(
+    ({ text }) => wordsOf(text).join(),
+  )
+  const missing = [...columns.flatMap(({ clauses }) => clauses), ...old.constraints].filter(
+    ({ kind, text }) => {
+      const at = present.indexOf(wordsOf(text).join())
+      if (at >= 0) present.splice(at, 1)
+      return at < 0 && kind !== 'not' && kind !== 'null'
+    },
+  )
+  const lost = [
+    ...missing.map(({ text }) => text),
+    ...before.indexes.filter((it) => !after.indexes.includes(it)).map((it) => `index ${it}`),
+  ]
+  if (lost.length === 0) return
+  const message = `Sequelize's rebuild of table ${table} would drop ${lost.join(', ')}; keep the adapter's \`hooks\` option, and call authenticate() first`
+  const hint = 'The hooks replace the rebuild after the first query. Add your own with addHook().'
+  throw new QuorumliteError('STATEMENT_REFUSED', message, { hint })
 }
 
 function conflict(message: string): QuorumliteError {

@@ -3,6 +3,7 @@ import { parseSql } from '@quorumlite/client/internal'
 import { guardTransactions, toTarget } from './connection.ts'
 import { inMigration } from './in-migration.ts'
 import { keepSequelizeIntegers } from './large-ids.ts'
+import { type QueryInterface, SCHEMA_EDITS } from './sequelize-schema-edits.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
 import { connectionOf } from './sqlite3/emulated-database.ts'
 import type { Sqlite3Module } from './sqlite3/types.ts'
@@ -25,7 +26,7 @@ interface SequelizeInternals {
   readonly options: { readonly foreignKeys?: boolean }
   /** `_cls` is set by `useCLS()`, with which queries find their transaction by themselves. */
   readonly constructor: { readonly _cls?: { get(name: string): unknown } }
-  getQueryInterface(): Record<(typeof REBUILDING)[number], (...args: unknown[]) => Promise<unknown>>
+  getQueryInterface(): QueryInterface
   transaction: (...args: unknown[]) => Promise<unknown>
 }
 
@@ -42,15 +43,6 @@ interface SequelizeQuery {
 
 const ADAPTED = new WeakSet<SequelizeInternals>()
 const WITHOUT_FOREIGN_KEYS = new WeakSet<SequelizeInternals>()
-
-/** The methods of the query interface that copy a table, drop it and create it again. */
-const REBUILDING = [
-  'changeColumn',
-  'removeColumn',
-  'renameColumn',
-  'addConstraint',
-  'removeConstraint',
-] as const
 
 /**
  * Returns options that configure Sequelize 6 to use `database`. `sequelize.close()` does not close
@@ -104,7 +96,7 @@ export function sequelizeOptions(
 function adaptOnce(sequelize: SequelizeInternals, database: Database): void {
   if (ADAPTED.has(sequelize)) return
   ADAPTED.add(sequelize)
-  makeRebuildsAtomic(sequelize, database)
+  replaceSchemaEdits(sequelize, database)
   guardTransactions(sequelize, (tx: SequelizeTransaction) => connectionOf(tx.connection))
 }
 
@@ -127,14 +119,15 @@ function passOnReadOnly(query: SequelizeQuery): void {
  * Sequelize rebuilds a table in separate statements, without a transaction. That loses the writes of
  * other callers between them, and can lose all rows if two processes do it at once.
  */
-function makeRebuildsAtomic(sequelize: SequelizeInternals, database: Database): void {
+function replaceSchemaEdits(sequelize: SequelizeInternals, database: Database): void {
   const queryInterface = sequelize.getQueryInterface()
-  for (const name of REBUILDING) {
-    const method = queryInterface[name].bind(queryInterface)
-    queryInterface[name] = (...args) => {
-      const options = args.at(-1) as { transaction?: unknown } | undefined
+  for (const [name, edit] of Object.entries(SCHEMA_EDITS)) {
+    const method = (table: unknown, ...rest: never[]): Promise<void> => {
+      const options = rest.at(-1) as { transaction?: unknown } | undefined
       const transaction = options?.transaction ?? sequelize.constructor._cls?.get('transaction')
-      return transaction ? method(...args) : inMigration(database, () => method(...args))
+      const run = (): Promise<void> => edit(queryInterface, table, ...rest)
+      return transaction ? run() : inMigration(database, run)
     }
+    Object.assign(queryInterface, { [name]: method })
   }
 }

@@ -53,7 +53,20 @@ const MIGRATIONS = [
       await context.createTable('book', bookColumns())
     },
   },
-  { name: 'rebuild', up: ({ context }) => context.changeColumn('author', 'note', DataTypes.TEXT) },
+  {
+    name: 'rebuild',
+    async up({ context }) {
+      const { sequelize } = context
+      if (sequelize.options.storage === 'quorumlite')
+        return context.changeColumn('author', 'note', DataTypes.TEXT)
+      // Sequelize's own rebuild would also remove AUTOINCREMENT and collations.
+      await sequelize.query('pragma writable_schema = on')
+      await sequelize.query(
+        "update sqlite_schema set sql = replace(sql, '`note` VARCHAR(255)', '`note` TEXT')",
+      )
+      return sequelize.query('pragma writable_schema = reset')
+    },
+  },
 ]
 
 export function migrate(sequelize, count, database) {
