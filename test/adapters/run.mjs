@@ -8,6 +8,8 @@
 //        node test/adapters/run.mjs --transactions [NAME...], for the project transactions/, which
 //        needs no addon: one-rule, deadlocks, random-programs, foreign-keys. Default: all of them.
 //        node test/adapters/run.mjs --drizzle-1, for the project drizzle-1/, which needs no addon.
+//        node test/adapters/run.mjs --schema-edits [TOOL...], for the project schema-edits/, which
+//        needs no addon: drizzle, prisma, knex, sequelize, typeorm. Default: all of them.
 
 import { execFileSync, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
@@ -24,8 +26,9 @@ const TESTS_OF_PROJECT = {
   orms: testOrms,
   transactions: testTransactions,
   'drizzle-1': testDrizzle1,
+  'schema-edits': testSchemaEdits,
 }
-const flag = /^--(orms|transactions|drizzle-1)$/.exec(process.argv[2] ?? '')?.[1]
+const flag = /^--(orms|transactions|drizzle-1|schema-edits)$/.exec(process.argv[2] ?? '')?.[1]
 const projectName = flag ?? 'project'
 const given = process.argv.slice(flag ? 3 : 2)
 const source = join(import.meta.dirname, projectName)
@@ -66,6 +69,11 @@ function testDrizzle1() {
     '--strict --skipLibCheck --module nodenext --target es2023 --lib esnext --types node'
   run(join(root, 'node_modules/.bin/tsc'), ...flags.split(' '), 'adapter.test.ts')
   run(process.execPath, '--test-reporter=spec', 'adapter.test.js')
+}
+
+function testSchemaEdits() {
+  cpSync(join(import.meta.dirname, 'project/schema-engine.js'), join(project, 'schema-engine.js'))
+  run(process.execPath, '--test-reporter=spec', 'random-edits.test.js', ...given)
 }
 
 function testTransactions() {
