@@ -162,7 +162,7 @@ test.each(seeds(scaled(80, { nightly: 3000 })))(
     )
     if (mode === 'separate requests') {
       if (!restoresLater || losses.length > 0) expect(Boolean(error), story).toBe(losses.length > 0)
-      if (error) return void expect(error, story).toMatchObject({ code: 'STATEMENT_REFUSED' })
+      if (error) return expect(error, story).toMatchObject({ code: 'STATEMENT_REFUSED' })
     } else if (losses.length > 0) {
       const named = ['trigger noted', '(email)', 'digits', 'rowids', 'STRICT']
       expect(
