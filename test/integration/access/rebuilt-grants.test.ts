@@ -241,7 +241,7 @@ test('a revocation passes to every copy, and a grant to none', async () => {
   for (const [transactions, expected] of COPIES) {
     await reset()
     for (const sql of transactions) await run(shop.execute(sql))
-    const outside = async (name: string) => (await readable(name)).filter((it) => !/^docs/.test(it))
+    const outside = async (name: string) => (await readable(name)).filter((it) => !it.startsWith('docs'))
     expect.soft((await outside('role')).join(' '), transactions.join(' | ')).toBe(expected)
     expect.soft(await outside('listed'), transactions.join(' | ')).toEqual([])
   }

@@ -78,7 +78,7 @@ export function randomWrite(random: SeededRandom): Write {
   })
   const view = pick(['french', 'outer_french'])
   const returning = pick(['', 'returning *'])
-  const condition = pick([`id = ${id()}`, `id > ${id()}`, `email = ${text()}`])
+  const condition = pick([`id = ${id()}`, `id > ${id()}`, `email >= ${text()}`])
   // This fails on a hidden row, which the principal's expressions must never see.
   const probe = pick(['', "and json(iif(email = 'e2', '{', 1))"])
   const [tag, name] = [id(), text()]
