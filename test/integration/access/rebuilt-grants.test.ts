@@ -2,6 +2,7 @@
 
 import type { Client } from '@quorumlite/client'
 import { enableChanges } from '@quorumlite/feed'
+import { migrate } from '@quorumlite/migrations'
 import { createSeededRandom, randomInteger, type SeededRandom } from '@quorumlite/runtime'
 import { READABLE_COLUMNS_SQL } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
@@ -241,7 +242,8 @@ test('a revocation passes to every copy, and a grant to none', async () => {
   for (const [transactions, expected] of COPIES) {
     await reset()
     for (const sql of transactions) await run(shop.execute(sql))
-    const outside = async (name: string) => (await readable(name)).filter((it) => !it.startsWith('docs'))
+    const outside = async (name: string) =>
+      (await readable(name)).filter((it) => !it.startsWith('docs'))
     expect.soft((await outside('role')).join(' '), transactions.join(' | ')).toBe(expected)
     expect.soft(await outside('listed'), transactions.join(' | ')).toEqual([])
   }
@@ -254,6 +256,8 @@ test('a migration passes a revocation to an old column, and a later write does n
   await run(shop.execute('update docs set d = c'))
   await run(shop.execute('update docs set e = c', [], { migration: true }))
   expect(await readable('whole')).toEqual(['docs.a', 'docs.b', 'docs.d'])
+  await run(migrate(shop, [{ name: '1_copy', sql: 'update docs set d = c' }], { baseline: 'none' }))
+  expect(await readable('whole')).toEqual(['docs.a', 'docs.b'])
 })
 
 test('rows that the application moves keep their revocations, and lose their grants', async () => {

@@ -205,12 +205,8 @@ export class StatementRunner {
       runQueries(connection, MigrationWrites.start()),
     )
     this.#skippedActions.isUnset = true
+    this.#catalog ??= CatalogUpdater.start(connection)
     return this.#skippedActions.writes
-  }
-
-  /** Makes revocations follow the data that the rest of the transaction copies. */
-  followCopies(): void {
-    this.#catalog ??= CatalogUpdater.start(this.#connection)
   }
 
   /** Applies the settings that a driver sends along. */
@@ -316,7 +312,8 @@ export class StatementRunner {
   #keepGrants(statement: Statement, run: () => StatementResult): StatementResult {
     const { sql } = statement
     const isDefinition = !changesRows(statement)
-    if (isDefinition && parseObjectChange(sql)) this.followCopies()
+    if (isDefinition && parseObjectChange(sql))
+      this.#catalog ??= CatalogUpdater.start(this.#connection)
     if (this.#catalog) return this.#catalog.around(sql, run)
     const result = run()
     if (isDefinition || !isFirstCopy(this.#connection, statement)) return result

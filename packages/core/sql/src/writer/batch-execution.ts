@@ -261,7 +261,6 @@ function runMigration(
   // If the migration turns foreign keys on, their actions run, but only the check below decides:
   // SQLite would count an old violation that is copied to a rebuilt table as a new one.
   writer.set('defer_foreign_keys', true)
-  runner.followCopies()
   const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
   checkMigration(writer, writes, rules.connectReader, rules.timer)
