@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises'
 import type { Client } from '@quorumlite/client'
 import {
   batchToJsonPieces,
+  type ChangeSettings,
   changeSettings,
   changes,
   changesetToJson,
@@ -77,12 +78,14 @@ subcommands to manage the feed and its webhooks. See docs/guides/changes.md.`)
     })
   parent
     .command('enable')
-    .description('enable the change feed, or replace its settings')
+    .description('enable the change feed, or change the settings that you name')
     .option(
       '--tables <NAMES>',
       'capture only these tables; repeatable (default: all)',
       commaSeparated,
     )
+    .option('--add-tables <NAMES>', 'also capture these tables; repeatable', commaSeparated)
+    .option('--all-tables', 'capture all present and future tables again')
     .option('--keep <DURATION>', 'how long to retain changes (default: 24h)', duration)
     .option('--keep-bytes <SIZE>', 'maximum size of the retained changes, such as 512MiB', size)
     .option(
@@ -90,10 +93,14 @@ subcommands to manage the feed and its webhooks. See docs/guides/changes.md.`)
       'maximum size of the changes captured per commit; larger commits produce a reload event (default: 64MiB)',
       size,
     )
-    .action(async ({ keep: keepMs, ...flags }) => {
+    .action(async ({ keep: keepMs, allTables, ...flags }) => {
+      if ([allTables, flags.tables, flags.addTables].filter(Boolean).length > 1)
+        throw usage('--tables, --add-tables and --all-tables cannot be combined')
       await using db = await connect()
-      await enableChanges(db, { ...flags, keepMs })
-      done(`enabled the change feed for ${db.name}`, { enabled: true })
+      await enableChanges(db, { ...flags, ...(allTables && { tables: 'all' }), keepMs })
+      const settings = await changeSettings(db, { consistency: 'linearizable' })
+      const lines = settings ? describeSettings(db.name, settings) : []
+      done(lines.join('\n'), { enabled: true, ...settings })
     })
   parent
     .command('disable')
@@ -247,13 +254,20 @@ async function readStatus(db: Client) {
   )
 }
 
+function describeSettings(name: string, settings: ChangeSettings): string[] {
+  const { tables, keepMs, keepBytes, bytesMax } = settings
+  return [
+    `the change feed for ${name} is enabled on ${tables?.join(', ') ?? 'all tables'}`,
+    `retains  ${keepMs / 3_600_000} h, up to ${describeBytes(keepBytes)} in total and ${describeBytes(bytesMax)} per commit`,
+  ]
+}
+
 function describeStatus(name: string, status: Awaited<ReturnType<typeof readStatus>>): string {
   if (!status)
     return `the change feed for ${name} is disabled; run 'quorumlite changes enable' to enable it`
   const time = (ms: number | undefined): string => (ms ? new Date(ms).toISOString() : 'never')
   const lines = [
-    `the change feed for ${name} is enabled on ${status.tables?.join(', ') ?? 'all tables'}`,
-    `retains  ${status.keepMs / 3_600_000} h, up to ${describeBytes(status.keepBytes)} in total and ${describeBytes(status.bytesMax)} per commit`,
+    ...describeSettings(name, status),
     `size     ${describeBytes(status.bytes)} in ${counted(status.batches, 'part')}, since ${time(status.oldestTimeMs)}`,
     `cursor   ${status.cursor}`,
   ]

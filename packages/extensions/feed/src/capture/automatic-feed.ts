@@ -5,9 +5,8 @@
 // Each change is a compare-and-set, so it never overwrites a concurrent `enableChanges`.
 
 import type { Database, OperationOptions } from '@quorumlite/client'
-import { sendCaptureRequest } from '@quorumlite/client/internal'
-import { type CaptureSettings, foldName, QuorumliteError } from '@quorumlite/wire'
-import { DEFAULT_SETTINGS } from './enable-changes.ts'
+import { foldName, QuorumliteError } from '@quorumlite/wire'
+import { DEFAULT_SETTINGS, replaceSettings } from './enable-changes.ts'
 import { readSettings } from './stored-cursors.ts'
 
 const LINEARIZABLE = { consistency: 'linearizable' } as const
@@ -42,18 +41,4 @@ export async function refuseAutomaticFeed(db: Database, options: OperationOption
   if (!(await readSettings(db, { ...options, ...LINEARIZABLE }))?.automatic) return
   const message = `the change feed of database '${db.name}' is enabled only for the tables of offline sync`
   throw new QuorumliteError('CHANGES_NOT_ENABLED', message)
-}
-
-function replaceSettings(
-  db: Database,
-  expected: CaptureSettings | undefined,
-  settings: CaptureSettings | undefined,
-  options: OperationOptions = {},
-): Promise<boolean> {
-  const value = { database: db.name, settings, expected: textOf(expected) }
-  return sendCaptureRequest(db, { kind: 'configureChanges', value }, options)
-}
-
-function textOf(settings: CaptureSettings | undefined): string {
-  return settings ? JSON.stringify(settings) : ''
 }
