@@ -18,6 +18,7 @@ export class LeaseRow {
   readonly #name: string
   readonly #holder: string
   #mayBeHeld = false
+  #hasTable = false
 
   /** @param holder a random id, which is used for one lease acquisition only */
   constructor(db: Database, name: string, holder: string) {
@@ -47,8 +48,11 @@ export class LeaseRow {
   async read(options: OperationOptions): Promise<LeaseState | undefined> {
     const query = `select holder, revision, lease_ms as leaseMs from ${LEASE_TABLE} where name = ?`
     try {
-      return (await this.#db.query<LeaseState>(query, [this.#name], { ...options, ...NUMBERS }))[0]
+      const rows = await this.#db.query<LeaseState>(query, [this.#name], { ...options, ...NUMBERS })
+      this.#hasTable = true
+      return rows[0]
     } catch (error) {
+      this.#hasTable = false
       if (error instanceof QuorumliteError && error.message.includes('no such table'))
         return undefined
       throw error
@@ -74,7 +78,8 @@ export class LeaseRow {
     }
     const create = `create table if not exists ${LEASE_DEFINITION}`
     this.#mayBeHeld = true
-    const results = await this.#db.batch(seen ? [take] : [create, take], options)
+    // A principal that may not change the schema is denied CREATE even if the table exists.
+    const results = await this.#db.batch(seen || this.#hasTable ? [take] : [create, take], options)
     const token = results.at(-1)!.rows[0]?.['token']
     return token === undefined ? undefined : Number(token)
   }

@@ -143,8 +143,8 @@ class Delivery implements MessageDelivery {
   readonly #tasks = new Map<string, Promise<void>>()
   /** The databases that may have a message which their task has not seen. */
   readonly #due = new Set<string>()
-  /** The checksums from the last scan, of the databases that have had no message since. */
-  #checksums = new Map<string, string>()
+  /** The versions from the last scan, of the databases that have had no message since. */
+  #versions = new Map<string, string>()
   #hasLostLastRace = false
 
   constructor(client: Databases, handlers: MessageHandlers, options: MessageDeliveryOptions) {
@@ -202,9 +202,11 @@ class Delivery implements MessageDelivery {
   async scan(): Promise<void> {
     requireAllDatabases(this.#client, 'deliverMessages')
     const listed = await this.#client.databases()
-    for (const { name, checksum } of listed)
-      if (this.#checksums.get(name) !== checksum) this.#wake(name)
-    this.#checksums = new Map(listed.map(({ name, checksum }) => [name, checksum]))
+    // A principal that may not read all of a database gets no checksum.
+    const versions = new Map(listed.map((it) => [it.name, `${it.sequence} ${it.checksum}`]))
+    for (const [name, version] of versions)
+      if (this.#versions.get(name) !== version) this.#wake(name)
+    this.#versions = versions
   }
 
   #wake(name: string): void {
@@ -256,7 +258,7 @@ class Delivery implements MessageDelivery {
     batch.limit = Math.min(Math.ceil(batch.limit * (isLate() ? 0.5 : 2)), BATCH_MESSAGES_MAX)
     this.#due.add(name)
     // A restore could bring the listed checksum back, together with this message.
-    this.#checksums.delete(name)
+    this.#versions.delete(name)
     this.#hasLostLastRace = outcome === 'lost'
     return outcome === 'lost'
   }

@@ -7,7 +7,7 @@ import type { Database, OperationOptions } from '@quorumlite/client'
 import { lineageOf } from '@quorumlite/client/internal'
 import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
 import { SyncError } from '../api/sync-error.ts'
-import { ADVANCE_FEED } from './sync-tables.ts'
+import { ADVANCE_FEED, DEVICE_SCHEMA, missingFrom, readTableNames } from './sync-tables.ts'
 
 const DATABASE_TABLE = 'sync_database'
 
@@ -37,7 +37,9 @@ export async function readDatabaseIds(
     // Copies of a template share its cursors, so each needs a commit of its own before a device
     // gets one. A valid cursor then identifies the database.
     const inserts = ids.map((id) => ({ sql, params: [tenant, id] }))
-    await db.batch([SCHEMA, ...inserts, ...ADVANCE_FEED], options)
+    const definitions = { [DATABASE_TABLE]: SCHEMA, ...DEVICE_SCHEMA }
+    const creations = missingFrom(await readTableNames(db, options), definitions)
+    await db.batch([...creations, ...inserts, ...ADVANCE_FEED], options)
   } catch (error) {
     // Devices can still pull from a full database. A later request stores the same ids.
     if (!(error instanceof QuorumliteError && NO_SPACE.has(error.code))) throw error

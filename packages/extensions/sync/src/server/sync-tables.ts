@@ -1,7 +1,7 @@
 // The two tables in which a database records what it has done with the mutations of each device.
 // They are in its feed, so a device learns an outcome in the same commit as its effects.
 
-import type { Database } from '@quorumlite/client'
+import type { Database, OperationOptions } from '@quorumlite/client'
 import { captureTables } from '@quorumlite/feed'
 import { foldName } from '@quorumlite/wire'
 import { LOST, type SyncProblem } from '../api/sync-error.ts'
@@ -19,19 +19,18 @@ export interface DeviceIdentity {
 }
 
 /** `last` is the number of the last handled mutation. `failures` counts the throws of the next. */
-const SCHEMA = [
-  `create table if not exists ${DEVICE_TABLE} (
+export const DEVICE_SCHEMA: Readonly<Record<string, string>> = {
+  [DEVICE_TABLE]: `create table if not exists ${DEVICE_TABLE} (
     user text not null, device text not null, last integer not null, failures integer not null default 0,
     primary key (user, device)) without rowid`,
-  `create table if not exists ${REJECTED_TABLE} (
+  [REJECTED_TABLE]: `create table if not exists ${REJECTED_TABLE} (
     user text not null, device text not null, number integer not null, first integer not null,
     code text not null, message text not null,
     primary key (user, device, number)) without rowid`,
-]
+}
 
 /** Statements that add a commit to the feed, whichever tables it captures, and leave no row. */
 export const ADVANCE_FEED: readonly string[] = [
-  ...SCHEMA,
   `replace into ${DEVICE_TABLE} (user, device, last) values ('', '', 0)`,
   `delete from ${DEVICE_TABLE} where user = '' and device = ''`,
 ]
@@ -54,13 +53,33 @@ export const CLAIM_SQL: string = `update ${DEVICE_TABLE} set last = :number, fai
  * would not capture a synced table that does not exist yet.
  */
 export async function prepareDatabase(db: Database, synced: ReadonlySet<string>): Promise<boolean> {
-  const rows = await db.query<{ name: string }>(
-    "select name from sqlite_schema where type = 'table' and sql not like 'create virtual%'",
-  )
-  const existing = new Set(rows.map(({ name }) => foldName(name)))
-  if (!existing.has(DEVICE_TABLE) || !existing.has(REJECTED_TABLE)) await db.batch(SCHEMA)
+  const existing = await readTableNames(db)
+  const creations = missingFrom(existing, DEVICE_SCHEMA)
+  if (creations.length > 0) await db.batch(creations)
   const needed = [DEVICE_TABLE, REJECTED_TABLE, ...[...synced].filter((it) => existing.has(it))]
   return (await captureTables(db, needed)) || [...synced].every((it) => existing.has(it))
+}
+
+/** Resolves with the names of the ordinary tables, in lower case. */
+export async function readTableNames(
+  db: Database,
+  options?: OperationOptions,
+): Promise<Set<string>> {
+  const sql =
+    "select name from sqlite_schema where type = 'table' and sql not like 'create virtual%'"
+  const rows = await db.query<{ name: string }>(sql, [], options)
+  return new Set(rows.map(({ name }) => foldName(name)))
+}
+
+/**
+ * Returns the definitions of the tables that do not exist. A principal that may not change the schema
+ * is denied CREATE even for the others.
+ */
+export function missingFrom(
+  existing: ReadonlySet<string>,
+  definitions: Readonly<Record<string, string>>,
+): string[] {
+  return Object.entries(definitions).flatMap(([name, sql]) => (existing.has(name) ? [] : sql))
 }
 
 /** Resolves with the number of the last handled mutation, or with undefined for a new device. */
