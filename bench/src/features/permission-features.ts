@@ -49,7 +49,7 @@ export const PERMISSION_FEATURES: readonly Feature[] = [
   readsAndWrites('statements with auditing', 'audit'),
   {
     name: 'grant all tables',
-    size: TABLES,
+    size: 100,
     interfaces: ['cli'],
     prepare: async (site, size) => {
       await createTables(site, size)

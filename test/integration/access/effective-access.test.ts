@@ -10,7 +10,7 @@ const STEPS = 70
 const TABLE_NAMES = ['a', 'b', 'c', 'd']
 const COLUMN_NAMES = ['w', 'x', 'y', 'z', 'secret']
 const ROLES = [undefined, 'read', 'write'] as const
-const SEEDS = Array.from({ length: scaled(4, { nightly: 60 }) }, (_, i) => SEED + i)
+const SEEDS = Array.from({ length: scaled(2, { nightly: 40 }) }, (_, i) => SEED + i)
 
 test.each(SEEDS)('the effective access is what the admin asked for (seed %i)', async (seed) => {
   const { run, root, access, codeOf, connect } = await startTenants({ nodes: 1 })

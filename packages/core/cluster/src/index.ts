@@ -12,6 +12,7 @@ export {
   type RemovalOptions,
   type StatusOptions,
 } from './cluster.ts'
+export { type DroppedPermission, withDroppedPermissions } from './dropped-permissions.ts'
 export type { FaultTolerance } from './fault-tolerance.ts'
 export {
   type MemberPurge,

@@ -210,6 +210,19 @@ export interface ClaimToken {
 
 export declare const ClaimToken: MessageCodec<ClaimToken>
 
+/**
+ * What one log entry has changed. The principals and tokens replace those with the listed names and
+ * ids, so a name or id without a replacement was removed. Join tokens are left out.
+ */
+export interface AccessDelta {
+  readonly names: readonly string[]
+  readonly principals: readonly PrincipalState[]
+  readonly tokenIds: readonly string[]
+  readonly tokens: readonly TokenState[]
+}
+
+export declare const AccessDelta: MessageCodec<AccessDelta>
+
 export interface TokenUsesRequest {}
 
 export declare const TokenUsesRequest: MessageCodec<TokenUsesRequest>
@@ -2198,6 +2211,8 @@ export interface CommitRecord {
    * a Commit.
    */
   readonly tables?: string | undefined
+  /** For 'settings' without a database, since protocol 9. */
+  readonly access?: AccessDelta | undefined
 }
 
 export declare const CommitRecord: MessageCodec<CommitRecord>

@@ -1133,6 +1133,81 @@ export const ClaimToken = {
   },
 }
 
+export const AccessDelta = {
+  create: () => ({ names: [], principals: [], tokenIds: [], tokens: [] }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.names != null && m.names.length) {
+      for (var i = 0; i < m.names.length; ++i) w.uint32(10).string(m.names[i])
+    }
+    if (m.principals != null && m.principals.length) {
+      for (var i = 0; i < m.principals.length; ++i)
+        PrincipalState.encode(m.principals[i], w.uint32(18).fork(), q + 1).ldelim()
+    }
+    if (m.tokenIds != null && m.tokenIds.length) {
+      for (var i = 0; i < m.tokenIds.length; ++i) w.uint32(26).string(m.tokenIds[i])
+    }
+    if (m.tokens != null && m.tokens.length) {
+      for (var i = 0; i < m.tokens.length; ++i)
+        TokenState.encode(m.tokens[i], w.uint32(34).fork(), q + 1).ldelim()
+    }
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || AccessDelta.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.names && m.names.length)) m.names = []
+          m.names.push(r.stringVerify())
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if (!(m.principals && m.principals.length)) m.principals = []
+          m.principals.push(PrincipalState.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if (!(m.tokenIds && m.tokenIds.length)) m.tokenIds = []
+          m.tokenIds.push(r.stringVerify())
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if (!(m.tokens && m.tokens.length)) m.tokens = []
+          m.tokens.push(TokenState.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
 export const TokenUsesRequest = {
   create: () => ({}),
   encode: function (m, w, q) {
@@ -11716,6 +11791,7 @@ export const CommitRecord = {
     draftOf: 0,
     others: [],
     tables: undefined,
+    access: undefined,
   }),
   encode: function (m, w, q) {
     if (q === undefined) q = 0
@@ -11733,6 +11809,7 @@ export const CommitRecord = {
       w.uint32(82).uint64s(m.others)
     }
     if (m.tables != null) w.uint32(90).string(m.tables)
+    if (m.access != null) AccessDelta.encode(m.access, w.uint32(162).fork(), q + 1).ldelim()
 
     return w
   },
@@ -11821,6 +11898,12 @@ export const CommitRecord = {
         case 11: {
           if (u !== 2) break
           m.tables = r.stringVerify()
+
+          continue
+        }
+        case 20: {
+          if (u !== 2) break
+          m.access = AccessDelta.decode(r, r.size(), undefined, q + 1, m.access)
 
           continue
         }

@@ -1,13 +1,38 @@
 import type * as base from '@quorumlite/archive'
+import type { Client } from '@quorumlite/client'
+import type { DroppedPermission } from '@quorumlite/cluster'
 import type { OpenPastOptions, PastDatabase } from './past-database.ts'
 import type { RestoreClusterOptions, RestoredCluster } from './restore-cluster.ts'
+
+interface RestoredInto extends base.RestoredDatabase {
+  /**
+   * With `replace`: the table grants and revocations that have ended, because the restored database
+   * lacks their objects. Omitted if the caller may not list permissions.
+   */
+  readonly droppedPermissions?: readonly DroppedPermission[]
+}
 
 /**
  * Provides read access to the backups that an archiver or `backup` has written to a URL. It does
  * not require a running cluster and holds no resources. Each call reads the archive's current
  * contents.
  */
-export interface Archive extends Omit<base.Archive, 'readCluster'> {
+export interface Archive extends Omit<base.Archive, 'readCluster' | 'restoreInto'> {
+  /**
+   * Atomically restores a database into a running cluster, as of the restore point `at`. The
+   * database's own size limit is restored with it. If `replace` overwrites an existing database,
+   * that database keeps its current size limit, grants and revocations.
+   *
+   * @throws the same errors as `restoreFile` and `Client.importDatabase`; DATABASE_EXISTS
+   * @example
+   * await archive.restoreInto(client, 'shop', { as: 'shop-1405', at: '2026-11-02 14:05' })
+   */
+  restoreInto(
+    client: Client,
+    name: string,
+    options?: base.RestoreIntoOptions,
+  ): Promise<RestoredInto>
+
   /**
    * Opens a database as it was at the time `at`, for time travel queries. The result has the same
    * methods as `db.local`.

@@ -1,4 +1,5 @@
-import { openArchive, type StoreOptions } from '@quorumlite/archive'
+import { openArchive, type RestoredDatabase, type StoreOptions } from '@quorumlite/archive'
+import { withDroppedPermissions } from '@quorumlite/cluster'
 import { checkOption, rule } from '@quorumlite/wire'
 import type { Archive } from './archive-types.ts'
 import { openPastDatabase } from './past-database.ts'
@@ -15,7 +16,14 @@ export async function openStoredArchive(url: string, store?: StoreOptions): Prom
       checkOption('path', path, rule.required(rule.path))
       return await archive.restoreFile(name, path, options)
     },
-    restoreInto: (client, name, options) => archive.restoreInto(client, name, options),
+    async restoreInto(client, name, options) {
+      const restore = (): Promise<RestoredDatabase> => archive.restoreInto(client, name, options)
+      if (options?.replace !== true) return restore()
+      const { as = name, signal } = options
+      const call = signal instanceof AbortSignal ? { signal } : {}
+      const [restored, dropped] = await withDroppedPermissions(client, as, call, restore)
+      return dropped ? { ...restored, droppedPermissions: dropped } : restored
+    },
     async verify(options = {}) {
       const result = await archive.verify(options)
       if (!options.timeline) await verifyFleet(archive, options)

@@ -38,6 +38,11 @@ export interface RestoreClusterOptions extends ReadClusterOptions {
 
 /** The result of `restoreCluster`. `clusterId` and `timeline` refer to the original cluster. */
 export interface RestoredCluster extends ArchivedState {
+  /**
+   * Set if the permissions are those of this earlier position, because the archive does not say how
+   * they have changed since. Release 0.8 and earlier recorded such changes a few seconds late.
+   */
+  readonly permissionsAsOf?: Pick<ArchivedState, 'index' | 'timeMs'>
   /** The new cluster's ID, in hexadecimal. */
   readonly newClusterId: string
   readonly databases: readonly StoredDatabase[]
@@ -93,7 +98,9 @@ export async function restoreCluster(
     return { id, principal, createdAtMs, expiresAtMs }
   })
   const state = { index, timeMs, timeline, clusterId, timelineId }
-  return { ...state, newClusterId, databases, tokens, damaged: source.damaged }
+  const permissionsAsOf = !withoutPrincipals && source.permissionsAsOf
+  const restored = { ...state, newClusterId, databases, tokens, damaged: source.damaged }
+  return permissionsAsOf ? { ...restored, permissionsAsOf } : restored
 }
 
 /** Returns the content with which the restored cluster begins. */

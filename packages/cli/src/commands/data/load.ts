@@ -1,3 +1,4 @@
+import { withDroppedPermissions } from '@quorumlite/cluster'
 import { describeBytes } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command-types.ts'
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
@@ -13,6 +14,7 @@ import { addPostgresFlags, fromPostgres, isPostgresSource } from '../../load/fro
 import { countTables, loadImage, readImage } from '../../load/database-image.ts'
 import { counted, toJson } from '../../output.ts'
 import { describeProgress } from '../../parse-size.ts'
+import { describeDroppedPermissions } from '../../reports/describe-dropped-permissions.ts'
 
 export const define: DefineCommand = (command, io) => {
   const load = withConnection(command)
@@ -79,15 +81,19 @@ and verified. The password can be in the URL, in PGPASSWORD or in ~/.pgpass.`)
       onScriptProgress: (bytes, size) => io.progress(describeProgress('script', bytes, size)),
     })
     await using client = await connectToAllBy(options, { database })
-    await loadImage(client, database, image, options.replace === true, {
-      signal: io.signal,
-      onProgress: ({ phase, bytes }) => io.progress(describeProgress(phase, bytes, image.size)),
-    })
+    const [, droppedPermissions] = await withDroppedPermissions(client, database, {}, () =>
+      loadImage(client, database, image, options.replace === true, {
+        signal: io.signal,
+        onProgress: ({ phase, bytes }) => io.progress(describeProgress(phase, bytes, image.size)),
+      }),
+    )
     const tables = await countTables(client, database)
+    const summary = `${database}: ${counted(tables, 'table')}, ${describeBytes(image.size)}`
+    const dropped = droppedPermissions?.length ? { droppedPermissions } : {}
     io.out(
       options.json
-        ? toJson({ database, bytes: image.size, tables })
-        : `${database}: ${counted(tables, 'table')}, ${describeBytes(image.size)}`,
+        ? toJson({ database, bytes: image.size, tables, ...dropped })
+        : [summary, ...describeDroppedPermissions(droppedPermissions)].join('\n'),
     )
   })
 }

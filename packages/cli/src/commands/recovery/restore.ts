@@ -6,6 +6,7 @@ import { connectToAllBy, withCredentials } from '../../connection-flags.ts'
 import { counted, printable, toJson } from '../../output.ts'
 import { commaSeparated, databaseName } from '../../option-parsers.ts'
 import { describePages } from '../../parse-size.ts'
+import { describeDroppedPermissions } from '../../reports/describe-dropped-permissions.ts'
 import { describeTokens, KEEP_TOKENS_HELP } from './describe-tokens.ts'
 
 /**
@@ -83,6 +84,10 @@ ${URL_HELP}`)
         })
         for (const line of withoutPrincipals ? [] : describeTokens(result.tokens, keepTokens))
           (json ? io.err : io.out)(line)
+        if (result.permissionsAsOf)
+          io.err(
+            `quorumlite: the permissions are as of ${describeMoment(result.permissionsAsOf)}, because the archive lacks their later changes; review them with 'quorumlite principals'`,
+          )
         const content = `${counted(result.databases.length, 'database')} as of ${describeMoment(result)}`
         const next =
           "Start this node, and start the other nodes with empty data directories. Finally, if the cluster is part of a fleet, run 'quorumlite fleet replace'."
@@ -100,7 +105,11 @@ ${URL_HELP}`)
       const { as = name } = options
       await using client = await connectToAllBy(options)
       const result = await archive.restoreInto(client, name, { ...point, databaseId, replace, as })
-      print(result, `database '${as}' now contains ${describeDatabase(result)}`)
+      const dropped = describeDroppedPermissions(result.droppedPermissions)
+      print(
+        result,
+        [`database '${as}' now contains ${describeDatabase(result)}`, ...dropped].join('\n'),
+      )
     })
 }
 

@@ -1,4 +1,4 @@
-import type { LogPosition, TermStart } from '@quorumlite/wire'
+import type { AccessDelta, LogPosition, TermStart } from '@quorumlite/wire'
 import type { ReadFrom } from './options.ts'
 import type { StoredDatabase } from './page-stream-types.ts'
 
@@ -194,6 +194,11 @@ export interface SettingsChanged extends EventPosition {
    * of `Client.pages` has their new values.
    */
   readonly database: StoredDatabase | undefined
+  /**
+   * Without a `database`: the changes to principals and tokens. Nodes of release 0.8 and earlier do
+   * not report them.
+   */
+  readonly access?: AccessDelta | undefined
 }
 
 /**

@@ -105,7 +105,7 @@ export class RemoteCommitStream extends OneTimeStream<Item> implements CommitStr
     }
     if (kind === 'discarded') return { kind, position, timeMs, draftIds: others }
     const database = record.database && toStoredDatabase(record.database, record.draftOf)
-    if (kind === 'settings') return { kind, position, timeMs, database }
+    if (kind === 'settings') return { kind, position, timeMs, database, access: record.access }
     if (!database) throw malformed(`commit stream event '${kind}' is missing its database`)
     const event = { position, timeMs, database }
     if (kind === 'created') return { kind, ...event, page1: record.data }

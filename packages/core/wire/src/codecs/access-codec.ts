@@ -6,6 +6,7 @@ import { malformed } from '../errors.ts'
 import {
   ACCESS_ROLES,
   type AccessChange,
+  type AccessDelta,
   type Grant,
   GRANT_ID,
   GRANT_MASK,
@@ -46,6 +47,11 @@ export function readPrincipalState({
     ...(limitedGrants && { limitedGrants: limitedGrants.map(readGrant) }),
     ...(revocations && { revocations: revocations.map(readRevocation) }),
   }
+}
+
+export function readAccessDelta(delta: pb.AccessDelta): AccessDelta {
+  const principals = delta.principals.map(readPrincipalState)
+  return { ...delta, principals, tokens: delta.tokens.map(readTokenState) }
 }
 
 export function readTokenState(token: pb.TokenState): pb.TokenState {

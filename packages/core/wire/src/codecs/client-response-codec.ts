@@ -3,7 +3,7 @@
 import * as pb from '../../generated/messages.js'
 import type { ClientResponse, ClientResponseBody } from '../messages/client-response.ts'
 import type { NodeStatus } from '../messages/node-status.ts'
-import { readPrincipalState } from './access-codec.ts'
+import { readAccessDelta, readPrincipalState } from './access-codec.ts'
 import { readNodeMetrics, writeNodeMetrics } from './metrics-codec.ts'
 import { decodeMessage, encodeMessage, readOneOf } from './protobuf.ts'
 import { checkRoleRecords, readDatabaseState, writeDatabaseState } from './state-codec.ts'
@@ -55,6 +55,7 @@ function readBody(body: Body): ClientResponseBody {
       const records = body.value.records.map((record) => ({
         ...record,
         database: record.database && readDatabaseState(record.database),
+        access: record.access && readAccessDelta(record.access),
       }))
       return { ...body, value: { ...body.value, records } }
     }

@@ -80,6 +80,16 @@ export interface AccessChanges extends pb.AccessChangeAlternatives {
   readonly grantTable: pb.TableAccess & Pick<TableGrant, 'role' | 'scope'>
 }
 
+export interface AccessDelta extends pb.AccessDelta {
+  readonly principals: readonly PrincipalState[]
+}
+
+/** Returns the number of principals, grants, revocations and tokens that a delta has or removes. */
+export function countRecords({ names, principals, tokenIds }: AccessDelta): number {
+  const lists = principals.flatMap((it) => [rolesOf(it), it.tableGrants, it.revocations])
+  return lists.reduce((sum, list) => sum + (list?.length ?? 0), names.length + tokenIds.length)
+}
+
 export interface AccessList extends pb.AccessList {
   readonly principals: readonly PrincipalState[]
 }

@@ -1,7 +1,7 @@
 // Responses to clients.
 
 import type * as pb from '../../generated/messages.js'
-import type { AccessList, PrincipalState } from './access.ts'
+import type { AccessDelta, AccessList, PrincipalState } from './access.ts'
 import type { NodeMetrics } from './node-metrics.ts'
 import type { NodeStatus } from './node-status.ts'
 import type { DatabaseState } from './replicated-state.ts'
@@ -43,7 +43,8 @@ export interface CommitsChunk extends Omit<pb.CommitsChunk, 'records'> {
   readonly records: readonly CommitRecord[]
 }
 
-export interface CommitRecord extends Omit<pb.CommitRecord, 'database'> {
+export interface CommitRecord extends Omit<pb.CommitRecord, 'database' | 'access'> {
+  readonly access?: AccessDelta | undefined
   readonly database: DatabaseState | undefined
 }
 

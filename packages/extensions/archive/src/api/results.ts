@@ -155,14 +155,19 @@ export interface RestoredDatabase extends ArchivedState {
 
 /**
  * All databases at one log position, from which the first node of a new cluster is built.
- * Principals, tokens, the policy and the default size limit come from the last catalog up to that
- * position. The archiver writes a new catalog whenever one of them changes.
+ * The policy and the default size limit come from the last catalog up to that position. The
+ * archiver writes a new catalog whenever one of them changes.
  */
 export interface ArchivedCluster
   extends
     ArchivedState,
     Pick<Catalog, 'databasePagesMax' | 'policy' | 'principals' | 'tokens'>,
     AsyncDisposable {
+  /**
+   * Set if principals or tokens may have changed between this earlier position and the restore point,
+   * and the archive does not say how.
+   */
+  readonly permissionsAsOf?: Moment | undefined
   /** The databases by ascending id, without drafts and provisional databases. */
   readonly databases: readonly StoredDatabase[]
   /** The corrupt objects that the restore has worked around so far. */

@@ -5,21 +5,9 @@
 import type { Catalog, StoredDatabase } from '@quorumlite/client'
 import {
   ACCESS_RECORDS_MAX,
-  ACCESS_ROLES,
-  ALL_DATABASES,
   DATABASE_PAGES_MAX,
   DATABASES_MAX,
-  type Grant,
-  GRANT_ID,
-  GRANT_MASK,
-  GRANT_NONCE,
-  GRANT_SCOPES,
-  type PrincipalState,
-  type Revocation,
-  TABLE_ROLES,
-  type TableGrant,
   type TermStart,
-  type TokenState,
 } from '@quorumlite/wire'
 import * as v from 'valibot'
 import { damaged } from '../api/archive-error.ts'
@@ -43,7 +31,7 @@ import {
 } from './field-schemas.ts'
 import { decodeDocument, encodeDocument } from './json-document.ts'
 import type { CatalogName, Layout } from './object-layout.ts'
-import { TIME_MS_MAX } from './object-names.ts'
+import { PRINCIPAL, type StoredToken, TOKEN, toStoredToken } from './stored-access.ts'
 
 export interface ArchiveCatalog
   extends CatalogName, Pick<Catalog, 'databasePagesMax' | 'principals'> {
@@ -62,8 +50,7 @@ export interface ArchiveCatalog
    * appear again.
    */
   readonly lastDatabaseId: number
-  /** The access tokens, with their keys in hexadecimal. */
-  readonly tokens: readonly (Omit<TokenState, Keys> & Record<Keys, string>)[]
+  readonly tokens: readonly StoredToken[]
   /** The ranges of restorable states. The last range ends at this catalog. */
   readonly ranges: readonly RestorableRange[]
   readonly dropped: readonly Lifetime[]
@@ -95,8 +82,6 @@ export interface ClockStep {
   readonly before: Moment
   readonly after: Moment
 }
-
-type Keys = 'storedKey' | 'serverKey'
 
 export interface CatalogEntry extends StoredDatabase {
   readonly created: Moment
@@ -143,17 +128,12 @@ export interface Lifetime extends Pick<StoredDatabase, 'placement'> {
   readonly last?: Moment | undefined
 }
 
-/** Returns the cluster-wide settings, which are stored only in catalogs and not in segments. */
+/** Returns the cluster-wide settings, as a catalog stores them. */
 export function settingsOf(
   state: Catalog,
 ): Pick<ArchiveCatalog, 'databasePagesMax' | 'policy' | 'principals' | 'tokens'> {
   const { databasePagesMax, policy, principals } = state
-  const tokens = state.tokens.map((token) => ({
-    ...token,
-    storedKey: Buffer.from(token.storedKey).toString('hex'),
-    serverKey: Buffer.from(token.serverKey).toString('hex'),
-  }))
-  return { databasePagesMax, policy, principals, tokens }
+  return { databasePagesMax, policy, principals, tokens: state.tokens.map(toStoredToken) }
 }
 
 export function encodeCatalog(layout: Layout, catalog: ArchiveCatalog): Uint8Array {
@@ -175,7 +155,6 @@ export async function readCatalog(layout: Layout, name: CatalogName): Promise<Ar
  */
 const LISTED_MAX = 100_000
 const NAME_FIELDS = { index: COUNT, timeMs: TIME, generation: integer(1) }
-const VERIFIER = text(/^[\da-f]{64}$/)
 const UINT32 = integer(0, 2 ** 32 - 1)
 
 const HOLE = v.pipe(
@@ -208,50 +187,6 @@ const BASE = v.pipe(
     'refers to pages or files that are out of range',
   ),
 )
-
-const ROLES = list(
-  v.object({
-    database: v.union([NAME, v.literal(ALL_DATABASES)]),
-    role: v.picklist(ACCESS_ROLES),
-  } satisfies Fields<Grant>),
-  ACCESS_RECORDS_MAX,
-)
-
-const TABLE_RULE_FIELDS = {
-  database: NAME,
-  role: v.picklist(TABLE_ROLES),
-  id: text(GRANT_ID),
-  mask: text(GRANT_MASK),
-} satisfies Fields<Revocation>
-
-const PRINCIPAL = v.object({
-  id: COUNT,
-  name: NAME,
-  grants: ROLES,
-  limitedGrants: v.optional(ROLES),
-  revocations: v.optional(list(v.object(TABLE_RULE_FIELDS), ACCESS_RECORDS_MAX)),
-  tableGrants: v.optional(
-    list(
-      v.object({
-        ...TABLE_RULE_FIELDS,
-        nonce: text(GRANT_NONCE),
-        scope: v.optional(v.picklist(GRANT_SCOPES)),
-      } satisfies Fields<TableGrant>),
-      ACCESS_RECORDS_MAX,
-    ),
-  ),
-  audit: v.optional(v.boolean()),
-} satisfies Fields<PrincipalState>)
-
-const TOKEN = v.object({
-  id: text(/^[\w-]{1,64}$/),
-  principal: NAME,
-  createdAtMs: integer(0, TIME_MS_MAX),
-  expiresAtMs: COUNT,
-  storedKey: VERIFIER,
-  serverKey: VERIFIER,
-  claimedBy: v.optional(text(/^\w{0,128}$/)),
-} satisfies Fields<ArchiveCatalog['tokens'][number]>)
 
 const VERIFICATION = v.object({
   verifiedAtMs: v.optional(TIME),

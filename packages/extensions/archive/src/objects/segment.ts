@@ -22,6 +22,7 @@ import {
 } from './field-schemas.ts'
 import { startOfSegment } from './object-layout.ts'
 import { TIME_MS_MAX } from './object-names.ts'
+import { ACCESS_DELTA, type StoredAccessDelta, toStoredToken } from './stored-access.ts'
 import { encodeTable, readTable, type TableFormat } from './table-of-contents.ts'
 
 /** What has happened to a database, other than a commit. */
@@ -34,7 +35,12 @@ export type LogEvent = Moment &
         readonly database: StoredDatabase
         readonly sourceId: number
       }
-    | { readonly kind: 'settings'; readonly database?: StoredDatabase | undefined }
+    | {
+        readonly kind: 'settings'
+        readonly database?: StoredDatabase | undefined
+        /** If this and `database` are absent, principals and tokens may have changed in any way. */
+        readonly access?: StoredAccessDelta | undefined
+      }
   )
 
 export interface SegmentRange {
@@ -264,8 +270,11 @@ function toLogEvent(change: CommitEvent): LogEvent[] {
     case 'created':
     case 'dropped':
       return [{ kind: change.kind, ...moment, database: change.database }]
-    case 'settings':
-      return [{ kind: 'settings', ...moment, database: change.database }]
+    case 'settings': {
+      const { database, access: delta } = change
+      const access = delta && { ...delta, tokens: delta.tokens.map(toStoredToken) }
+      return [{ kind: 'settings', ...moment, database, access }]
+    }
     case 'copied':
       return [{ kind: 'copied', ...moment, database: change.database, sourceId: change.sourceId }]
     case 'adopted':
@@ -323,7 +332,12 @@ const EVENT_FIELDS = {
 const EVENT: Schema<LogEvent> = v.variant('kind', [
   v.object({ ...EVENT_FIELDS, kind: v.picklist(['created', 'dropped']) }),
   v.object({ ...EVENT_FIELDS, kind: v.picklist(['copied', 'adopted']), sourceId: integer(1) }),
-  v.object({ ...EVENT_FIELDS, kind: v.literal('settings'), database: v.optional(DATABASE) }),
+  v.object({
+    ...EVENT_FIELDS,
+    kind: v.literal('settings'),
+    database: v.optional(DATABASE),
+    access: v.optional(ACCESS_DELTA),
+  }),
 ])
 
 const CONTENTS = v.pipe(

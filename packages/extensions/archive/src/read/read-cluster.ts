@@ -2,19 +2,14 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Page, StoredDatabase } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
-import {
-  isServing,
-  PAGE_BYTES,
-  QuorumliteError,
-  type PrincipalState,
-  toFileError,
-} from '@quorumlite/wire'
+import { isServing, PAGE_BYTES, QuorumliteError, toFileError } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
 import type { ReadClusterOptions } from '../api/options.ts'
 import type { ArchivedCluster } from '../api/results.ts'
 import { DirectoryStore } from '../stores/directory-store.ts'
 import { collect, mapAhead } from '../waiting.ts'
 import { PageFile } from './page-file.ts'
+import { accessAt } from './past-access.ts'
 import type { PastState, Target } from './past-state.ts'
 import { Restorer, type Selection } from './restorer.ts'
 import { runPlan } from './apply-restore-plan.ts'
@@ -48,7 +43,7 @@ export async function readCluster(
     // A restore that works around damage must reach this same index, even if the archive has grown
     // since.
     const restorer = new Restorer(reader, { index: state.moment.index })
-    const { databasePagesMax, policy, tokens } = state.catalog
+    const { databasePagesMax, policy } = state.catalog
     const bytesTotal = databases.reduce((sum, { pageCount }) => sum + pageCount * PAGE_BYTES, 0)
     const ids = new Set(databases.map(({ id }) => id))
     let [bytesDone, calls] = [0, 0]
@@ -81,12 +76,7 @@ export async function readCluster(
       databases,
       databasePagesMax,
       policy,
-      principals: principalsOf(state),
-      tokens: tokens.map((token) => ({
-        ...token,
-        storedKey: Buffer.from(token.storedKey, 'hex'),
-        serverKey: Buffer.from(token.serverKey, 'hex'),
-      })),
+      ...accessAt(state),
       get damaged() {
         return [...reader.damage.keys()]
       },
@@ -118,23 +108,4 @@ async function describeAll(
     throw reader.note(damaged(reader.layout.catalog(state.catalog), problem))
   }
   return { state, databases: visible }
-}
-
-/**
- * Returns the catalog's principals without the grants for databases that were dropped since. A drop
- * revokes the grants for its name, so that they do not apply to a later database.
- */
-function principalsOf({ catalog, events }: PastState): PrincipalState[] {
-  const dropped = new Set(
-    events.map((it) => it.kind === 'dropped' && isServing(it.database) && it.database.name),
-  )
-  const kept = <T extends { readonly database: string }>(items: readonly T[]): T[] =>
-    items.filter(({ database }) => !dropped.has(database))
-  return catalog.principals.map((principal) => ({
-    ...principal,
-    grants: kept(principal.grants),
-    ...(principal.limitedGrants && { limitedGrants: kept(principal.limitedGrants) }),
-    ...(principal.tableGrants && { tableGrants: kept(principal.tableGrants) }),
-    ...(principal.revocations && { revocations: kept(principal.revocations) }),
-  }))
 }

@@ -1,7 +1,7 @@
 import type { Catalog, CommitEvent } from '@quorumlite/client'
 import { needsPages } from '@quorumlite/client/internal'
 import { nextTurn } from '@quorumlite/runtime'
-import { isInHistory, type TermStart } from '@quorumlite/wire'
+import { countRecords, isInHistory, type TermStart } from '@quorumlite/wire'
 import { unlessDamaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { readCatalog, type ClockStep } from '../objects/catalog.ts'
@@ -37,6 +37,8 @@ const SEGMENT_BYTES_MAX = 16 << 20
  */
 const PENDING_BYTES_MAX = 64 << 20
 const EVENT_BYTES = 256
+/** A principal, grant or token counts several times its size, because parsing it takes more memory. */
+const ACCESS_RECORD_BYTES = 512
 /**
  * A stream that has caught up reports that once a second. Silence beyond this time counts as lag.
  */
@@ -383,6 +385,8 @@ export class LogWriter {
 }
 
 function bytesOf(event: CommitEvent): number {
+  if (event.kind === 'settings' && event.access)
+    return EVENT_BYTES + ACCESS_RECORD_BYTES * countRecords(event.access)
   if (event.kind === 'created') return EVENT_BYTES + event.page1.length
   return EVENT_BYTES + (event.kind === 'commit' ? event.data.length : 0)
 }

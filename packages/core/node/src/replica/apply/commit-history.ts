@@ -1,7 +1,7 @@
 import type { Entry } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
 import type { ReplicaStorage } from '@quorumlite/storage'
-import type { EntryPayload, TableList } from '@quorumlite/wire'
+import type { AccessDelta, EntryPayload, TableList } from '@quorumlite/wire'
 import type { Database, Draft } from '../state-machine/database-catalog.ts'
 import { timeAfter } from '../state-machine/entry-time.ts'
 import type { ApplyResult } from '../state-machine/apply-result.ts'
@@ -40,6 +40,8 @@ export interface Detail {
   readonly others?: readonly number[]
   /** The drafts that were discarded, each with its target as `owner`. */
   readonly drafts?: readonly { readonly id: number; readonly owner: Database }[]
+  /** For settings of the cluster: what has changed about principals and tokens. */
+  readonly access?: () => AccessDelta
   /** Whether the entry has turned a provisional or hidden database into an ordinary one. */
   readonly confirms?: boolean
   /** True if the database was hidden from clients, both before and after the entry. */
@@ -57,6 +59,7 @@ export const ANY_ENTRY = '(any entry)'
 const FIELDS = 5
 /** After this many new effects, the history drops those whose entries have left the log. */
 const TRIM_EVERY = 4_096
+const NO_ACCESS_CHANGE: AccessDelta = { names: [], principals: [], tokenIds: [], tokens: [] }
 
 /**
  * Remembers the effects of the entries that this process has applied and that the log still has,
@@ -86,6 +89,7 @@ export class CommitHistory {
   readonly #drafts = new Map<number, Database>()
   readonly #provisional = new Set<Database>()
   #policy = ''
+  #accessRevision: object | undefined
   /** The listeners of `onNext`, by the name of a database. The empty name stands for any effect. */
   readonly #listeners = new Map<string, Set<() => void>>()
 
@@ -126,6 +130,7 @@ export class CommitHistory {
     this.#provisional.clear()
     for (const database of databases.provisional.values()) this.#provisional.add(database)
     this.#policy = this.#describePolicy()
+    this.#accessRevision = this.#state.access.revision
   }
 
   /** Called after each applied entry. An entry has at most one effect. */
@@ -135,6 +140,9 @@ export class CommitHistory {
     const ended = this.#drafts.size > 0 ? this.#takeEndedDrafts() : undefined
     const confirmed = this.#provisional.size > 0 ? this.#takeConfirmed() : undefined
     const confirms = confirmed !== undefined
+    const { access } = this.#state
+    const changesAccess = access.revision !== this.#accessRevision
+    this.#accessRevision = access.revision
     switch (result.kind) {
       case 'committed': {
         if (!result.pages) return
@@ -173,8 +181,9 @@ export class CommitHistory {
       default:
         if (ended?.length) return this.#add(entry, undefined, { kind: 'discarded', drafts: ended })
         if (confirmed) return this.#addSettings(entry, confirmed, true)
-        if (changesAccess(payload) || this.#takePolicyChange(result))
-          this.#addSettings(entry, undefined, false)
+        if (changesAccess)
+          this.#add(entry, undefined, { kind: 'settings', access: access.lastChange() })
+        else if (this.#takePolicyChange(result)) this.#addSettings(entry, undefined, false)
     }
   }
 
@@ -213,8 +222,8 @@ export class CommitHistory {
   }
 
   #addSettings(entry: Entry, database: Database | undefined, confirms: boolean): void {
-    const copy = database && { database: { ...database } }
-    this.#add(entry, database, { kind: 'settings', confirms, ...copy })
+    const what = database ? { database: { ...database } } : { access: () => NO_ACCESS_CHANGE }
+    this.#add(entry, database, { kind: 'settings', confirms, ...what })
   }
 
   #add(
@@ -302,12 +311,6 @@ export class CommitHistory {
       ? [voterTarget, roleSettings.standbys, roleSettings.replaceAfterMs].join()
       : ''
   }
-}
-
-function changesAccess(payload: EntryPayload | undefined): boolean {
-  const body = payload?.body
-  if (body?.kind !== 'changeFleet') return body?.kind === 'changeAccess'
-  return ['changeFleetAccess', 'forgetGrants'].includes(body.value.change.kind)
 }
 
 function tablesOf(payload: EntryPayload | undefined): TableList {

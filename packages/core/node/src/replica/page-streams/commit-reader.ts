@@ -1,6 +1,7 @@
 import assert from 'node:assert'
 import type { Entry } from '@quorumlite/raft'
 import {
+  countRecords,
   decodeEntryPayload,
   DIRECTORY_DATABASE,
   EXPORT_CHUNK_BYTES_MAX,
@@ -39,6 +40,8 @@ export interface CommitBatch {
 const EFFECTS_MAX = 2_048
 /** The approximate size of a record without its data. */
 const RECORD_BYTES = 48
+/** The approximate size of a principal, grant or token. */
+const ACCESS_RECORD_BYTES = 160
 const NO_BYTES = new Uint8Array(0)
 const EMPTY = { name: '', data: NO_BYTES, database: undefined, draftOf: 0, others: [] } as const
 
@@ -89,6 +92,7 @@ export class CommitReader {
         if (record === 'unstored') return record
         if (record) records.push(record)
         if (record) bytes += RECORD_BYTES + record.data.length + (record.tables?.length ?? 0)
+        if (record?.access) bytes += ACCESS_RECORD_BYTES * countRecords(record.access)
         if (record?.kind === 'fragment') this.#fragments++
         else [this.#index, this.#fragments] = [effect.index, 0]
       }
@@ -107,7 +111,8 @@ export class CommitReader {
     }
     if (!includes(owner) || (detail?.isHidden && !this.#selection.withHidden)) return undefined
     const draftOf = database && 'target' in database ? database.target : 0
-    if (kind !== 'commit' && kind !== 'created') return { ...record, database, draftOf, others }
+    if (kind !== 'commit' && kind !== 'created')
+      return { ...record, database, draftOf, others, access: detail?.access?.() }
     const fragment = kind === 'commit' ? others[this.#fragments] : undefined
     const data = this.#readPages(fragment ?? index, term)
     if (!data) return 'unstored'

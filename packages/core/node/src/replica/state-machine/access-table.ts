@@ -5,6 +5,7 @@ import {
   QuorumliteError,
   type AccessChange,
   type AccessChanges,
+  type AccessDelta,
   type AccessList,
   type AccessRole,
   type Grant,
@@ -60,6 +61,16 @@ export function newPrincipal(id: number, name: string): Principal {
   }
 }
 
+/** The names of the principals, and the ids of the tokens, that one change has touched. */
+interface Revision {
+  readonly names: Set<string>
+  readonly tokenIds: Set<string>
+}
+
+function newRevision(): Revision {
+  return { names: new Set(), tokenIds: new Set() }
+}
+
 type AccessState = Pick<ReplicatedState, 'principals' | 'tokens'>
 
 /**
@@ -70,7 +81,7 @@ export class AccessTable {
   readonly #principals = new Map<string, Principal>()
   readonly #tokens = new Map<string, TokenState>()
   #grantCount = 0
-  #revision = {}
+  #revision = newRevision()
 
   /**
    * An object whose identity differs after each change, and between two tables. Callers compare it
@@ -78,6 +89,14 @@ export class AccessTable {
    */
   get revision(): object {
     return this.#revision
+  }
+
+  /** Describes the latest change. The result is a function, so that it shares the principals' memory. */
+  lastChange(): () => AccessDelta {
+    const [names, tokenIds] = [[...this.#revision.names], [...this.#revision.tokenIds]]
+    const principals = names.flatMap((name) => this.#principals.get(name) ?? [])
+    const tokens = tokenIds.flatMap((id) => this.#tokens.get(id) ?? [])
+    return () => ({ names, principals: principals.map(encodePrincipal), tokenIds, tokens })
   }
 
   principal(name: string): Principal | undefined {
@@ -106,15 +125,12 @@ export class AccessTable {
 
   /** Replaces principals and their tokens by those that another cluster has exported. */
   replace({ names, principals, tokens }: Omit<PutPrincipals, 'timeline' | 'revision'>): void {
-    this.#revision = {}
+    this.#revision = newRevision()
     const replaced = new Set(names)
-    for (const name of replaced) {
-      this.#grantCount -= countGrants(this.#principals.get(name))
-      this.#principals.delete(name)
-    }
+    for (const name of replaced) this.#remove(name)
     this.#deleteTokens((token) => replaced.has(token.principal))
     for (const principal of principals) this.#put(decodePrincipal(principal))
-    for (const token of tokens) this.#tokens.set(token.id, token)
+    for (const token of tokens) this.#putToken(token)
   }
 
   /** Removes all principals. Join tokens stay, because they belong to one cluster. */
@@ -129,7 +145,7 @@ export class AccessTable {
     hasDatabase: (name: string) => boolean,
     clusterVersion: number,
   ): QuorumliteError | undefined {
-    this.#revision = {}
+    this.#revision = newRevision()
     const storesRevocations = clusterVersion >= REVOCATIONS_VERSION
     if (kind === 'grant' || kind === 'grantTable') {
       const { principal: name, database } = value
@@ -146,7 +162,8 @@ export class AccessTable {
       return undefined
     }
     if (kind === 'revokeToken') {
-      if (this.#tokens.delete(value.id)) return undefined
+      const token = this.#tokens.get(value.id)
+      if (token) return this.#deleteToken(token)
       return new QuorumliteError('NOT_FOUND', `token ${value.id} does not exist`, {
         hint: 'Check the token ID; the token may already have been revoked. Run `quorumlite tokens` to list the tokens.',
       })
@@ -180,8 +197,7 @@ export class AccessTable {
         this.#put({ ...principal, audit: value.audit })
         return undefined
       case 'removePrincipal':
-        this.#principals.delete(principal.name)
-        this.#grantCount -= countGrants(principal)
+        this.#remove(principal.name)
         this.#deleteTokens((token) => token.principal === principal.name)
         return undefined
     }
@@ -192,7 +208,7 @@ export class AccessTable {
    * name may belong to another tenant.
    */
   onDropped(database: string): void {
-    this.#revision = {}
+    this.#revision = newRevision()
     for (const principal of this.#principals.values()) {
       if (principal.revocations.has(database)) this.#put(withRules(principal, database, NO_RULES))
       this.#deleteGrant(this.#principals.get(principal.name)!, database)
@@ -345,6 +361,23 @@ export class AccessTable {
     const { name } = principal
     this.#grantCount += countGrants(principal) - countGrants(this.#principals.get(name))
     this.#principals.set(name, principal)
+    this.#revision.names.add(name)
+  }
+
+  #remove(name: string): void {
+    this.#grantCount -= countGrants(this.#principals.get(name))
+    this.#principals.delete(name)
+    this.#revision.names.add(name)
+  }
+
+  #putToken(token: TokenState): void {
+    this.#tokens.set(token.id, token)
+    if (!isJoinToken(token)) this.#revision.tokenIds.add(token.id)
+  }
+
+  #deleteToken(token: TokenState): undefined {
+    this.#tokens.delete(token.id)
+    if (!isJoinToken(token)) this.#revision.tokenIds.add(token.id)
   }
 
   /**
@@ -356,12 +389,12 @@ export class AccessTable {
       return new QuorumliteError('INVALID_ARGUMENT', `token ${token.id} already exists`)
     this.#deleteTokens((other) => isExpired(other, token.createdAtMs - EXPIRED_RETENTION_MS))
     const refusal = this.#capacityRefusal(1)
-    if (!refusal) this.#tokens.set(token.id, token)
+    if (!refusal) this.#putToken(token)
     return refusal
   }
 
   #deleteTokens(matches: (token: TokenState) => boolean): void {
-    for (const token of this.#tokens.values()) if (matches(token)) this.#tokens.delete(token.id)
+    for (const token of this.#tokens.values()) if (matches(token)) this.#deleteToken(token)
   }
 
   #capacityRefusal(added: number): QuorumliteError | undefined {

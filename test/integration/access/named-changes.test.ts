@@ -1,0 +1,140 @@
+// Administrative calls change only what they name, or fail.
+
+import { accessRequestsOf } from '@quorumlite/client/internal'
+import { withDroppedPermissions } from '@quorumlite/cluster'
+import { changeSettings, enableChanges } from '@quorumlite/feed'
+import { READABLE_COLUMNS_SQL } from '@quorumlite/wire'
+import { expect, test } from 'vitest'
+import { targetOf, toTableGrant } from '../../../packages/core/cluster/src/table-grants.ts'
+import { startTenants } from './tenants.ts'
+
+const REFUSED = 'INVALID_ARGUMENT'
+const PASSWORD = { table: 'users', columns: ['password'] }
+
+async function start() {
+  const tenants = await startTenants({ nodes: 1 })
+  const { run, root, connect, tokenFor } = tenants
+  const shop = root.database('shop')
+  await run(shop.execute('create table users (id integer primary key, name, password)'))
+  const bi = await connect(await tokenFor('bi', 'read', 'bank'))
+  const readable = async () => {
+    const rows = await run(bi.query<{ table: string; column: string }>(READABLE_COLUMNS_SQL))
+    return rows
+      .map(({ table, column }) => `${table}.${column}`)
+      .toSorted()
+      .join(' ')
+  }
+  return { ...tenants, shop, bi, readable }
+}
+
+test('a change that would leave or give revoked access fails, and says why', async () => {
+  const { run, access, codeOf, bi, shop } = await start()
+  for (const [role, database] of [
+    ['read', '*'],
+    ['write-data', '*'],
+    ['write', 'shop'],
+    ['admin', 'shop'],
+  ] as const) {
+    await run(access.grant('bi', role, database))
+    for (const scope of [PASSWORD, { table: 'users' }, ...(database === '*' ? [{}] : [])])
+      await expect(run(access.revokeGrant('bi', 'shop', scope))).rejects.toMatchObject({
+        code: REFUSED,
+        message: expect.stringContaining(`its role '${role}' for '${database}'`) as string,
+      })
+    await run(access.revokeGrant('bi', database))
+    await run(access.revokeGrant('bi', 'shop', PASSWORD))
+    expect(await codeOf(access.grant('bi', role, database))).toBe(REFUSED)
+    await run(access.grant('bi', 'write', 'shop', PASSWORD))
+  }
+  await run(access.grant('bi', 'write', 'shop', { table: 't' }))
+  await run(access.grant('bi', 'read', 'shop', { table: 't' }))
+  expect(await codeOf(bi.execute('delete from t'))).toBe('PERMISSION_DENIED')
+  const narrower = { table: 't', columns: ['v'] }
+  expect(await codeOf(access.grant('bi', 'read', 'shop', narrower))).toBe(REFUSED)
+
+  await run(access.revokeGrant('bi', 'shop', PASSWORD))
+  await run(shop.execute('alter table users drop password'))
+  expect(await codeOf(access.grant('bi', 'write', 'shop'))).toBe('ok')
+})
+
+test('a grant on several tables is one change', async () => {
+  const { run, access, codeOf, audits, readable } = await start()
+  expect(await codeOf(access.grant('bi', 'read', 'shop', { table: ['t', 'no'] }))).toBe('NOT_FOUND')
+  expect((await run(access.principal('bi'))).tableGrants).toBeUndefined()
+  await run(access.grant('bi', 'read', 'shop', { allTables: true }))
+  expect(audits().filter(({ action }) => action === 'grantTable')).toHaveLength(1)
+  expect(await readable()).toBe('t.v users.id users.name users.password')
+})
+
+test('grants from release 0.8 never widen, even when all tables are granted again', async () => {
+  const { run, root, access, shop, readable } = await start()
+  for (const given of [{ table: 't' }, { table: 'users', columns: ['id', 'name'] }]) {
+    const { value } = await run(toTableGrant(root, targetOf('bi', 'shop', given)[0]!, 'read', {}))
+    const old = { kind: 'grantTable', value: { ...value, scope: undefined } }
+    await run(accessRequestsOf(root).changeAccess(old as never))
+  }
+  await run(shop.execute('alter table t add w; alter table users add token'))
+  expect(await readable()).toBe('t.v users.id users.name')
+  await run(access.grant('bi', 'read', 'shop', { allTables: true }))
+  expect(await readable()).toBe('t.v t.w users.id users.name')
+})
+
+/** A migration after the backup, what is then revoked, and the access and report after the restore. */
+const RESTORES: [string, object, string, string[]][] = [
+  ['alter table users add nickname', PASSWORD, 't.v users.id users.name', []],
+  [
+    'alter table users add token',
+    { table: 'users', columns: ['password', 'token'] },
+    't.v users.id users.name',
+    ['revocation users token'],
+  ],
+  [
+    'alter table users rename password to hash',
+    { table: 'users', columns: ['hash'] },
+    't.v',
+    ['grant users ', 'revocation users hash'],
+  ],
+  [
+    'alter table users rename name to x; alter table users rename password to name; alter table users rename x to password',
+    { table: 'users', columns: ['name'] },
+    't.v',
+    ['grant users ', 'revocation users name'],
+  ],
+  ['alter table users rename to people', { table: 'people' }, 't.v', ['revocation people ']],
+]
+
+test.each(RESTORES)(
+  'a backup from before the first grant never shows revoked data after: %s',
+  async (migration, revoked, expected, report) => {
+    const { run, root, access, shop, readable } = await start()
+    const file = Buffer.concat(await run(Array.fromAsync(shop.export())))
+    await run(shop.execute(migration))
+    await run(access.grant('bi', 'read', 'shop', { allTables: true }))
+    await run(access.grant('bi', 'read', 'shop'))
+    await run(access.revokeGrant('bi', 'shop', revoked))
+    const [, dropped] = await run(
+      withDroppedPermissions(root, 'shop', {}, () =>
+        root.importDatabase('shop', file, { replace: true }),
+      ),
+    )
+    expect(await readable()).toBe(expected)
+    expect(dropped!.map((it) => [it.kind, it.table, it.columns].join(' '))).toEqual(report)
+  },
+)
+
+test('enableChanges keeps the settings that it is not given', async () => {
+  const { run, shop } = await start()
+  const settingsAfter = async (...calls: Parameters<typeof enableChanges>[1][]) => {
+    await run(Promise.all(calls.map((it) => enableChanges(shop, it))))
+    return run(changeSettings(shop))
+  }
+  const first = { tables: ['t'], keepMs: 7000, keepBytes: 1 << 20, bytesMax: 1 << 16 }
+  expect(await settingsAfter(first)).toEqual(first)
+  expect(await settingsAfter({})).toEqual(first)
+  const second = { ...first, tables: ['t', 'users'], keepMs: 9000, bytesMax: 1 << 17 }
+  expect(
+    await settingsAfter({ keepMs: 9000 }, { addTables: ['users', 'T'] }, { bytesMax: 1 << 17 }),
+  ).toEqual(second)
+  expect(await settingsAfter({ tables: 'all' })).toEqual({ ...second, tables: undefined })
+  expect(await settingsAfter({ addTables: ['t'] })).toEqual({ ...second, tables: undefined })
+})
