@@ -34,6 +34,7 @@ const ALLOWED = [
   'select 1 from users limit 1',
   "select upper(name) from users where name like 'a%' order by id",
   'select * from orders',
+  'select added from notes',
   'select name, sum(total) from users join orders on user_id = users.id group by name',
   'select name from users join orders using (id)',
   'select name from users natural join orders',
@@ -82,7 +83,6 @@ const DENIED = [
   'create index mine on orders (total)',
 ]
 const ONLY_POSTGRESQL = [
-  'select added from notes',
   'create temp table mine (id integer)',
   'select name from orders, (users join notes on users.id = notes.id)',
 ]

@@ -107,6 +107,13 @@ test('table grants move with their database, and follow a rename in any cluster'
   }
   await run(fleet.access.revokeGrant('bi', 'shop', { table: 'users' }))
   expect(await read('alias')).toBe('PERMISSION_DENIED')
+
+  await run(fleet.access.grant('bi', 'write-data', 'shop'))
+  for (const cluster of ['c1', 'c2']) {
+    await run(fleet.move('shop', cluster))
+    const write = await codeOf(bi.execute('insert into t values (1)'))
+    expect([write, await read('alias')]).toEqual(['ok', 'PERMISSION_DENIED'])
+  }
 })
 
 test('a token for all databases manages the fleet as the secret does', async () => {

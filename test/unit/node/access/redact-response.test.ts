@@ -8,7 +8,8 @@ const tenant = {
   id: 7,
   name: 'app',
   grants: new Map([['shop', 'admin' as const]]),
-  tableGrants: new Map(), revocations: new Map(),
+  tableGrants: new Map(),
+  revocations: new Map(),
   audit: false,
 }
 
