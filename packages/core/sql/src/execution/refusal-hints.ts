@@ -74,9 +74,9 @@ export function denialHint(message: string, sql: string): string {
 
 function remedyFor(message: string, sql: string): string {
   if (message.startsWith('permission denied to run '))
-    return 'Table grants never allow this statement. It requires a role on the whole database.'
+    return "Table grants and the role 'write-data' never allow this statement. A schema change requires the role 'write' on the whole database."
   if (message.startsWith('permission denied to delete from '))
-    return "Deleting or replacing rows requires the role 'write' on the whole table, granted without --columns."
+    return "Deleting or replacing rows requires the role 'write' on the whole table, granted without --columns, and none of its columns may be revoked."
   if (message.startsWith('permission denied to read database '))
     return "A view or virtual table can read only its own database, and those for which the principal has the role 'read'."
   const hasStar = message.startsWith('permission denied to read column ') && ALL_COLUMNS.test(sql)
