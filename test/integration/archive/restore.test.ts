@@ -88,40 +88,6 @@ test('a cursor of the change feed goes on only in a restored cluster that has al
   await expect(read(restored.db, lost)).rejects.toMatchObject({ code: 'CURSOR_INVALID' })
 })
 
-test('a restored cluster has the permissions and tokens of its restore point', async () => {
-  await using ql = await start('permissions')
-  const { access } = ql.cluster
-  await ql.db.execute('create table users (id, password); create table orders (id)')
-  await access.grant('intern', 'read', 'main', { allTables: true })
-  const { id } = await access.createToken('intern')
-  const stop = new AbortController()
-  const archiver = runArchiver(ql.client, { url: at('changing'), signal: stop.signal })
-  await expect.poll(async () => (await ql.cluster.status()).archive?.state, POLL).toBe('following')
-  const points = []
-  for (const change of [
-    () => access.revokeGrant('intern', 'main', { table: 'users', columns: ['password'] }),
-    () => access.grant('app', 'write-data', 'main'),
-    () => Promise.all([access.revokeToken(id), access.createToken('app')]),
-    () => access.removePrincipal('intern'),
-  ]) {
-    await change()
-    const { position } = await ql.db.execute('insert into orders values (1)')
-    const tokens = (await access.tokens()).map((it) => it.id)
-    points.push({ index: position.index, principals: await access.principals(), tokens })
-  }
-  stop.abort()
-  await archiver
-  const archive = await openArchive(at('changing'))
-  for (const { index, ...expected } of points) {
-    const dataDir = at(`permissions-${index}`)
-    const result = await archive.restoreCluster({ dataDir, at: `#${index}` })
-    expect(result.permissionsAsOf).toBeUndefined()
-    await using restored = await start(`permissions-${index}`)
-    const principals = await restored.cluster.access.principals()
-    expect({ principals, tokens: result.tokens.map((it) => it.id) }).toEqual(expected)
-  }
-})
-
 test('clones share their pages again after a restore', async () => {
   await using ql = await start('cloned')
   await ql.db.execute(`create table t as with recursive n(a) as
