@@ -122,6 +122,17 @@ test.each(RESTORES)(
   },
 )
 
+test('a copy of revoked data is still hidden when a restore brings it back', async () => {
+  const { run, root, access, shop, readable } = await start()
+  await run(access.grant('bi', 'read', 'shop'))
+  await run(access.revokeGrant('bi', 'shop', PASSWORD))
+  await run(shop.execute('create table saved as select id, password as p from users'))
+  const file = Buffer.concat(await run(Array.fromAsync(shop.export())))
+  await run(shop.execute('drop table saved'))
+  await run(root.importDatabase('shop', file, { replace: true }))
+  expect(await readable()).toBe('saved.id t.v users.id users.name')
+})
+
 test('enableChanges keeps the settings that it is not given', async () => {
   const { run, shop } = await start()
   const settingsAfter = async (...calls: Parameters<typeof enableChanges>[1][]) => {

@@ -15,7 +15,9 @@ test('a restored cluster has the permissions and tokens of its restore point', a
   const { id } = await access.createToken('intern')
   const stop = new AbortController()
   const archiver = runArchiver(ql.client, { url: at('changing'), signal: stop.signal })
-  await expect.poll(async () => (await ql.cluster.status()).archive?.state, { timeout: 60_000 }).toBe('following')
+  await expect
+    .poll(async () => (await ql.cluster.status()).archive?.state, { timeout: 60_000 })
+    .toBe('following')
   const points = []
   for (const change of [
     () => access.revokeGrant('intern', 'main', { table: 'users', columns: ['password'] }),

@@ -294,7 +294,8 @@ describe('a node that stops', () => {
       const stop = new AbortController()
       let last = 0
       const write = async (): Promise<never> => {
-        for (; ; last++) await client.execute(`insert into t values (${last + 1})`, [], stop)
+        for (; ; last++)
+          await client.execute(`insert into t values (${last + 1})`, [], { signal: stop.signal })
       }
       const writing = write().catch(() => undefined)
       await expect.poll(() => last).toBeGreaterThan(5)

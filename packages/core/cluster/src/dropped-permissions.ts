@@ -2,8 +2,14 @@
 
 import type { Client, OperationOptions } from '@quorumlite/client'
 import { accessRequestsOf } from '@quorumlite/client/internal'
-import { type CatalogEntry, inheritedId, QuorumliteError, type Revocation } from '@quorumlite/wire'
-import { inDatabase, listedColumns, namesTable, readGrantCatalog } from './grant-catalog.ts'
+import {
+  bitsOf,
+  QuorumliteError,
+  type RevocableObject,
+  revocableObjects,
+  type Revocation,
+} from '@quorumlite/wire'
+import { inDatabase, readGrantCatalog } from './grant-catalog.ts'
 
 /** A grant or revocation that has ended. The names are those from before the restore. */
 export interface DroppedPermission {
@@ -15,7 +21,7 @@ export interface DroppedPermission {
   readonly columns?: readonly string[]
 }
 
-type Entries = ReadonlyMap<string, readonly CatalogEntry[]>
+type ObjectsById = ReadonlyMap<string, readonly RevocableObject[]>
 
 /**
  * Calls `replace`, which replaces the content of a database, and returns its result with the
@@ -28,48 +34,47 @@ export async function withDroppedPermissions<T>(
   options: OperationOptions,
   replace: () => Promise<T>,
 ): Promise<[T, DroppedPermission[] | undefined]> {
-  const readEntries = async (): Promise<Entries> =>
-    Map.groupBy((await readGrantCatalog(client, database, options)).entries, ({ id }) => id)
+  const readObjects = async (): Promise<ObjectsById> => {
+    const { entries } = await readGrantCatalog(client, database, options)
+    return Map.groupBy(entries.flatMap(revocableObjects), ({ id }) => id)
+  }
   // A database that is corrupt or does not exist can still be replaced.
   const list = await accessRequestsOf(client).listAccess(options).catch(unlessRefused)
   const holders = list?.principals.filter((it) =>
     [it.tableGrants, it.revocations].some((rules) => inDatabase(rules, database).length > 0),
   )
   if (!holders?.length) return [await replace(), holders && []]
-  const before = await readEntries().catch(unlessRefused)
+  const before = await readObjects().catch(unlessRefused)
   const result = await replace()
-  const after = await readEntries().catch(unlessRefused)
+  const after = await readObjects().catch(unlessRefused)
   if (!before || !after) return [result, undefined]
   const dropped = holders.flatMap(({ name: principal, tableGrants, revocations }) => {
-    const grants = inDatabase(tableGrants, database).flatMap((it) =>
-      lostBy(it, before.get(it.id) ?? [], after.get(it.id) ?? []),
-    )
-    const revoked = inDatabase(revocations, database).flatMap((it) => {
-      const holdersIn = (entries: Entries): CatalogEntry[] =>
-        [it.id, inheritedId(it.id)].flatMap((id) => entries.get(id) ?? [])
-      return lostBy(it, holdersIn(before), holdersIn(after))
-    })
-    return [
-      ...grants.map((it) => ({ principal, kind: 'grant', ...it }) as const),
-      ...revoked.map((it) => ({ principal, kind: 'revocation', ...it }) as const),
-    ]
+    const lost = (kind: DroppedPermission['kind'], rules: readonly Revocation[] | undefined) =>
+      inDatabase(rules, database)
+        .flatMap((rule) => lostBy(rule, kind, before, after))
+        .map((it) => ({ principal, kind, ...it }))
+    return [...lost('grant', tableGrants), ...lost('revocation', revocations)]
   })
   return [result, [...new Map(dropped.map((it) => [JSON.stringify(it), it])).values()]]
 }
 
+/** A revocation lasts while any object inherits it. */
 function lostBy(
   rule: Revocation,
-  before: readonly CatalogEntry[],
-  after: readonly CatalogEntry[],
+  kind: DroppedPermission['kind'],
+  before: ObjectsById,
+  after: ObjectsById,
 ): Pick<DroppedPermission, 'role' | 'table' | 'columns'>[] {
-  const { role } = rule
-  return before.flatMap((entry) => {
-    const { table } = entry
-    if (after.length === 0 && namesTable(rule)) return { role, table }
-    const isKept = (i: number): boolean => after.some((it) => it.columns[i] !== undefined)
-    const lost = entry.columns.map((name, i) => (isKept(i) ? undefined : name))
-    const columns = listedColumns(rule, { ...entry, columns: lost })
-    return columns.length > 0 ? { role, table, columns } : []
+  const { id, role } = rule
+  const covered = (objects: ObjectsById): RevocableObject[] =>
+    (objects.get(id) ?? []).filter(
+      ({ bit, isHeir }) => (bitsOf(rule) & bit) !== 0n && (kind === 'revocation' || !isHeir),
+    )
+  const kept = new Set(covered(after).map(({ bit }) => bit))
+  const lost = covered(before).filter(({ bit }) => !kept.has(bit))
+  return [...Map.groupBy(lost, ({ table }) => table)].map(([table, objects]) => {
+    const columns = objects.flatMap(({ column }) => column ?? [])
+    return columns.length < objects.length ? { role, table } : { role, table, columns }
   })
 }
 

@@ -19,7 +19,7 @@ const OBJECTS = `SELECT s.name, t.type, s.sql FROM pragma_table_list t CROSS JOI
   ON s.name = t.name WHERE t.schema = 'main' AND t.type <> 'shadow' AND s.type IN ('table', 'view')
   AND t.name NOT LIKE 'sqlite\\_%' ESCAPE '\\'`
 
-const ENTRY_ID = /^[\da-z]{12}x?$/
+const ENTRY_ID = /^[\da-z]{12}(x|c\d{1,3})?$/
 
 interface SchemaObject {
   readonly name: string

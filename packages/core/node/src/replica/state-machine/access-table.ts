@@ -332,7 +332,9 @@ export class AccessTable {
     const before = principal.tableGrants.get(database) ?? []
     const grants = withoutBits(before, parts)
     if (!includesGrants(grants, before))
-      return this.#putIfRoom(withRules(principal, database, { ...rulesOf(principal, database), grants }))
+      return this.#putIfRoom(
+        withRules(principal, database, { ...rulesOf(principal, database), grants }),
+      )
     const message = `principal '${principal.name}' has no such grant for table ${quoteName(table)}`
     return new QuorumliteError('NOT_FOUND', message, {
       hint: 'List the grants with `quorumlite principals`. A role on a whole database can only be revoked as a whole.',
