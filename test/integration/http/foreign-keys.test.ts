@@ -89,6 +89,15 @@ const INTERFACES: [string, boolean, (url: string) => Send | Promise<Send>][] = [
       throwFirst([...(await stream.send(sql)), ...(await stream.send(CLOSE))])
     },
   ],
+  [
+    'a stream that writes close, as in the `libsql` packages',
+    true,
+    (url) => {
+      const stream = new HranaStream(url, token)
+      const rest = [{ type: 'get_autocommit' }, CLOSE]
+      return (sql) => stream.send(sql, ...(/^pragma/i.test(sql) ? [] : rest)).then(throwFirst)
+    },
+  ],
   ['the streams of a WebSocket', true, openSocket],
   ["rqlite's API", true, (url) => (sql) => rqlite(url, sql)],
 ]

@@ -60,7 +60,7 @@ async function migrate({ create, rebuild }, config, url) {
   const { rows } = await db.execute(
     "select name from sqlite_schema where type = 'table' and name not like 'sqlite%'",
   )
-  for (const { name } of rows) await db.execute(`drop table "${name}"`)
+  await db.migrate(rows.map(({ name }) => `drop table "${name}"`))
   await (create ? create(url) : db.executeMultiple(SETUP))
   db.close()
   const before = await dump(config)

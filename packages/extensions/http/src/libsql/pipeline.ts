@@ -93,10 +93,14 @@ export class Pipeline {
       }
     }
     if (!this.closesStream) return
-    await this.#stream.session.end().catch((error: unknown) => {
-      // Clients ignore the answer to `close`, so the error replaces that of the pragma.
+    const { session } = this.#stream
+    // The `libsql` packages close their stream after a write, and keep its state for the next one.
+    const isContinued = this.#requests.at(-2)?.type === 'get_autocommit'
+    await session.end(isContinued).catch((error: unknown) => {
       if (!scope.hasWritten) throw error
-      const last = this.#requests.findLastIndex((request) => 'steps' in request)
+      // Clients ignore the answer to `close`, so the error replaces that of an unused pragma.
+      const isUnused = session.memory.hasUnusedOff
+      const last = this.#requests.findLastIndex((request) => !isUnused || 'steps' in request)
       this.#answers[last] = { error: scope.keepError(toSqlError(error)) }
     })
   }

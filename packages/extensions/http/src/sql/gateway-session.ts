@@ -100,10 +100,11 @@ export class GatewaySession extends SqlSession<SqlValue[]> {
    * Called when the client ends the stream. The report has no signal, because a client that does not
    * wait for the response relies on it all the same.
    *
+   * @param isContinued whether the client goes on with a new stream, as if it were the same connection
    * @throws QuorumliteError if the last `PRAGMA foreign_keys = OFF` cannot protect later statements
    */
-  async end(): Promise<void> {
-    if (!this.#hasUnusedOff) return
+  async end(isContinued: boolean = false): Promise<void> {
+    if (!this.#hasUnusedOff && (!isContinued || this.hasForeignKeys)) return
     this.close()
     await reportForeignKeys(this.client.database(this.database), true, {}).catch(
       (error: QuorumliteError) => {
