@@ -99,6 +99,15 @@ describe('a table with a trigger and a unique index', () => {
     await run('create table archive as select * from T', 'drop table T')
   })
 
+  test('can be dropped after it has seeded its child, or given a column to another table', async () => {
+    await on.execute('create table child (t references T); insert into child select id from T')
+    await on.run(on.db.execute('drop table T', [], { foreignKeysOff: true }))
+    await on.execute(
+      'create table a (id primary key, x); create table b (id); insert into b select id from a',
+    )
+    await on.execute('drop table a')
+  })
+
   test('can be dropped after its rows went into an older table', async () => {
     await on.execute('create table staging (note unique); create index i on staging (note)')
     await on.execute('insert into T (note) select note from staging')

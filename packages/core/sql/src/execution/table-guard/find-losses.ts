@@ -22,7 +22,7 @@ export interface Rebuild {
   readonly links: readonly { column: string; source: string; isUnchanged: boolean }[]
   /** The objects that a statement has dropped or rebuilt by name since, in lower case. */
   readonly named: ReadonlySet<string>
-  /** False if `after` only holds the rows until the new table is created. */
+  /** False if `after` may only hold the rows until the new table is created. */
   readonly hasConstraints: boolean
 }
 

@@ -15,7 +15,7 @@ export interface IndexedRowids {
   readonly column: string | undefined
   /** That column or the rowid, as a `StoredColumn` names it. */
   readonly key: string
-  /** For each column that identifies a row, a hash of its values with their keys. Empty if a copy had the keys. */
+  /** For each column that identifies a row, a hash of its values with their keys. Empty if the key is a copied column. */
   readonly digests: ReadonlyMap<string, string>
 }
 
@@ -65,7 +65,7 @@ export function readIndexedRowids(
     const key = column ?? rowidOf(connection, { schema: 'main', table: table.name })
     const primary = table.columns.filter(({ isPrimary }) => isPrimary)
     const hasOtherKey = primary.length > 0 && primary.every(({ name }) => isCopied(name))
-    const hashed = isCopied(key) ? [] : hasOtherKey ? primary : table.columns
+    const hashed = key !== 'rowid' && isCopied(key) ? [] : hasOtherKey ? primary : table.columns
     const digests = hashed.flatMap(({ name }) => {
       const digest = digestOf(connection, table.name, column, name)
       return digest === undefined ? [] : [[name, digest] as const]

@@ -44,6 +44,8 @@ interface Savepoint {
 /** The number of different INSERT … SELECT statements into older tables that are kept unread. */
 const UNREAD_MAX = 256
 const INDEX_COLUMNS = "SELECT name FROM temp.pragma_index_info(?, 'main')"
+const FOREIGN_KEYS = `SELECT lower("from"), lower("to") FROM temp.pragma_foreign_key_list(?, 'main')
+  WHERE "table" = ? COLLATE NOCASE`
 const REMEDIES_CHARS_MAX = 4_000
 const SEPARATE_STEPS =
   'The table has a copy, so this may be one step of a rebuild. Run all steps in one transaction.'
@@ -149,10 +151,23 @@ export class RebuildGuard {
   #checkDrop(): void {
     const dropped = this.#lastDropped
     if (!dropped) return
-    const compared = this.#tables
-      .copiesOf(dropped)
-      .filter(({ number }) => number > dropped.number)
-      .map((copy) => withoutIndexes(this.#compare(dropped, copy, !copy.isFromQuery)))
+    const { name, columns } = dropped.notes!.former!
+    const compared = this.#tables.copiesOf(dropped).flatMap((copy) => {
+      const links = copy.links.filter(({ original }) => original === dropped)
+      const refersTo = ([from, to]: unknown[]): boolean =>
+        links.some(
+          ({ column, source }) =>
+            column === from && source === (to ?? columns.find((it) => it.isPrimary)?.name),
+        )
+      // An older table, or one whose rows refer to their originals, was not made to replace them.
+      if (copy.number <= dropped.number) return []
+      if (this.#connection.cached(FOREIGN_KEYS).all([copy.name!, name]).some(refersTo)) return []
+      // Missing constraints can still be added when the copy takes the name.
+      const isWhole = columns.every(
+        (it) => it.isGenerated || links.some(({ source }) => source === it.name),
+      )
+      return withoutIndexes(this.#compare(dropped, copy, isWhole && !copy.isFromQuery))
+    })
     if (compared.every(({ losses }) => losses.length > 0))
       refuseLosses(compared.slice(-1), SEPARATE_STEPS)
   }
