@@ -310,7 +310,8 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   },
   '@quorumlite/node': {
     'packages/core/node/src/host/process-restrictions.ts': ['node:fs/promises'],
-    'packages/core/node/src/host/replica-worker-entry.ts': ['node:worker_threads'],
+    'packages/core/node/src/host/private-directory.ts': ['node:fs'],
+    'packages/core/node/src/host/replica-worker-entry.ts': ['node:os', 'node:worker_threads'],
     'packages/core/node/src/host/replica-worker.ts': ['systemClock'],
     'packages/core/node/src/host/thread-channel.ts': ['node:worker_threads', 'systemClock'],
     'packages/core/node/src/host/local-databases.ts': ['node:worker_threads', 'systemClock'],

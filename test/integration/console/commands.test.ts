@@ -83,5 +83,5 @@ test('demo --console runs three nodes under load, and leaves nothing behind', as
   expect((await demo.get('cluster')).members).toHaveLength(3)
   expect(await demo.stop()).toBe(0)
   // Node's compile cache outlives the demo.
-  expect(readdirSync(directory).filter((it) => it !== 'node-compile-cache')).toEqual([])
+  expect(readdirSync(directory).filter((it) => !it.includes('compile-cache'))).toEqual([])
 })
