@@ -147,6 +147,7 @@ async function expectRecordedData(
   if (token) {
     await using shop = await connect({ addresses: peers, token, ...PATIENT })
     expect(await textsOf(shop)).toEqual(NOTES)
+    if (cursor) expect(await changedTexts(shop, cursor)).toEqual(NOTES)
     await expect(textsOf(shop.database('copy'))).rejects.toMatchObject({
       code: 'PERMISSION_DENIED',
     })

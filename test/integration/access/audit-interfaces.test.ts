@@ -123,7 +123,7 @@ test('statements through the gateway and the shell are logged, and can be undone
   await expect.poll(ofClerk).toEqual(Array(3).fill(`${DROP}: denied`))
   const ALTER = 'alter table customer alter column plan to plan text'
   expect(await inStream(ALTER)).toContain('permission denied to run alter')
-  await expect.poll(ofClerk).toContain(`${ALTER}: denied`)
+  await expect.poll(ofClerk).toContain('alter table customer alter column plan to plan ?: denied')
 
   await expect
     .poll(async () => (await archived())?.to?.index, { timeout: 20_000 })

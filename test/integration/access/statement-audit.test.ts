@@ -130,7 +130,7 @@ test('each coalesced write has its own outcome and the address of its HTTP clien
     (it) => `${it.details['sql']} ${it.address.split(' via')[0]} ${it.outcome}`,
   )
   const expected = (i: number) =>
-    `insert into t (v) select ? as c${i} 203.0.113.${i >> 2} ${i === 6 ? 'failed' : 'succeeded'}`
+    `insert into t (v) select ? as ${i === 6 ? '?' : `c${i}`} 203.0.113.${i >> 2} ${i === 6 ? 'failed' : 'succeeded'}`
   expect(seen.sort()).toEqual(Array.from({ length: 12 }, (_, i) => expected(i)).sort())
 })
 
@@ -172,9 +172,9 @@ test('failed statements are logged, and denied ones without a rate limit', async
     'select ?… | 0 | SQL_ERROR',
     'delete from t where v = ? | 0 | SQL_ERROR',
     `${INSERT} | 0 | SQL_ERROR`,
-    'delete from missing | 0 | SQL_ERROR',
+    'delete from ? | 0 | SQL_ERROR',
     'delete from big | 0 | PERMISSION_DENIED',
-    ...Array(15).fill('select * from t | 0 | PERMISSION_DENIED'),
+    ...Array(15).fill('select * from ? | 0 | PERMISSION_DENIED'),
   ])
 })
 

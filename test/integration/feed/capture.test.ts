@@ -6,7 +6,8 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import type { Client, Database } from '@quorumlite/client'
 import { changeSettings, disableChanges, enableChanges } from '@quorumlite/feed'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { SqlClient } from '@quorumlite/sql'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { loadImage, readImage } from '../../../packages/cli/src/load/database-image.ts'
 import { decodeChanges } from '../../../packages/extensions/feed/src/capture/decode-changes.ts'
 import {
@@ -66,7 +67,28 @@ test('a new leader and a copy of the database go on capturing', async () => {
   await cluster.run(client.copyDatabase('main', 'tenant'))
   await cluster.run(client.database('tenant').execute('delete from t'))
   expect(await feedOf(client)).toEqual(['insert', 'update'])
-  expect(await feedOf(client.database('tenant'))).toEqual(['insert', 'update', 'delete'])
+  expect(await feedOf(client.database('tenant'))).toEqual(['delete'])
+})
+
+test("the next leader empties a copy's feed if the leader fails before it has", async () => {
+  await cluster.run(enableChanges(client))
+  await cluster.run(client.execute('insert into t values (1, 1)'))
+  // oxlint-disable-next-line typescript/unbound-method
+  const { execute } = SqlClient.prototype
+  let isDropped = false
+  using _spy = vi.spyOn(SqlClient.prototype, 'execute').mockImplementation(function (
+    this: SqlClient,
+    ...call
+  ) {
+    if (isDropped || !('capture' in call[0] && call[0].capture)) return execute.apply(this, call)
+    isDropped = true
+    return 0
+  })
+  const copying = client.copyDatabase('main', 'tenant')
+  await cluster.until(() => isDropped, 'the request to empty the feed')
+  cluster.crash(cluster.leader()!)
+  await cluster.run(copying)
+  expect([await feedOf(client), await feedOf(client.database('tenant'))]).toEqual([['insert'], []])
 })
 
 test('a commit that becomes a draft has its changes, and a load that does begins a history', async () => {

@@ -71,9 +71,10 @@ describe('trimChanges', () => {
 
 describe('a cursor', () => {
   test('continues with the next commit, on any node, with a token that may only read', async () => {
-    const { cursor, write, read, connect, tokenFor } = await setUp(3)
-    for (const v of [1, 2, 3]) await write(`insert into t values (${v})`)
+    const { write, read, connect, tokenFor } = await setUp(3)
     const reader = await connect(await tokenFor('reader', 'read', 'shop'))
+    const { cursor } = (await read({}, reader))[0]!
+    for (const v of [1, 2, 3]) await write(`insert into t values (${v})`)
     const batches = await read({ after: cursor, readFrom: 2 }, reader)
     expect(valuesOf(batches)).toEqual([1, 2, 3])
     expect(batches[0]).toMatchObject({ last: true, consistent: true })
@@ -227,6 +228,8 @@ describe('a stream', () => {
       tokenFor,
     } = await setUp()
     const token = await tokenFor('reader', 'read', 'shop')
+    const reader = await connect(token)
+    const [own] = await run(readAll(reader, {}))
     const other = await cluster.connect({ database: 'shop' })
     const stream = changes(db, { after })
     const aborter = new AbortController()
@@ -234,7 +237,7 @@ describe('a stream', () => {
     const waiting = [
       follow({ after, signal: aborter.signal }),
       follow({ after }, other),
-      follow({ after }, await connect(token)),
+      follow({ after: own!.cursor }, reader),
     ]
     const codes = Promise.all(
       waiting.map((next) => next().catch(({ code }: { code: string }) => code)),

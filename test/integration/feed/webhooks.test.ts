@@ -201,6 +201,28 @@ test('a snapshot and a large commit are sent in bodies of bounded size', async (
   expect(new Set(requests.map(({ id }) => id)).size).toBe(requests.length)
 })
 
+test('another process continues in the middle of a commit', async () => {
+  const { db, run, requests, receiver, start, until } = await setUp()
+  const options = { bodyBytesMax: 65_536 }
+  receiver.answer = () =>
+    Promise.resolve(new Response('', { status: requests.length > 1 ? 500 : 200 }))
+  const first = await start(options)
+  const values = Array.from({ length: 9 }, (_, i) => `${i}`.repeat(20_000) + 'x')
+  await run(
+    db.executeMany(
+      'insert into t values (?)',
+      values.map((v) => [v]),
+    ),
+  )
+  await until(2)
+  await run(first.close())
+  requests.length = 1
+  receiver.answer = () => Promise.resolve(new Response())
+  await start(options)
+  await until(3)
+  expect(requests.flatMap((it) => it.values)).toEqual(values)
+})
+
 test('a lost cursor ends the delivery, also after a restart, until the webhook is removed', async () => {
   const { db, run, requests, errors, start, insert, until } = await setUp()
   await run((await start()).close())
@@ -244,7 +266,7 @@ test('it does not go on after a recovery that has lost a delivered commit, and i
 
 test('in an older copy of its database, it goes on only after a cursor that fits', async () => {
   const { root, db, run, requests, start, insert, until } = await setUp()
-  const delivery = await start()
+  const delivery = await start({}, db)
   const [{ cursor }] = (await run(listWebhooks(db))) as [WebhookInfo]
   await run(root.copyDatabase('shop', 'earlier'))
   await insert(1)

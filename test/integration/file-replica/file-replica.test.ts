@@ -374,7 +374,7 @@ test('with table grants, the file equals the readable columns after random SQL',
     const { access } = clusterOf(client)
     await db.execute(NOTES)
     await enableChanges(db, { bytesMax: 32 << 10 })
-    await access.grant('random', 'read', db.name, { table: 'note' })
+    await access.grant('random', 'read', db.name, { table: 'note', columns: ['id'] })
     const { token } = await access.createToken('random')
     await using bi = await cluster.connecting({ secret: undefined, token, database: db.name })
     await using replica = await replicate(bi, path)

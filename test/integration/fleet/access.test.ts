@@ -1,5 +1,6 @@
 import { type RemoteClient, Deadline } from '@quorumlite/client/internal'
 import { clusterOf } from '@quorumlite/cluster'
+import { changes, enableChanges } from '@quorumlite/feed'
 import type { Fleet } from '@quorumlite/fleet'
 import { type AccessRole, DIRECTORY_DATABASE } from '@quorumlite/wire'
 import { openReadReplica } from 'quorumlite'
@@ -20,6 +21,24 @@ async function setUp(clusters = 2) {
   }
   return { ...test, login }
 }
+
+test("a move keeps the feed's entries and a token's cursor, and a copy keeps only the settings", async () => {
+  const { fleet, run, login } = await setUp()
+  const shop = fleet.database('shop')
+  await run(enableChanges(shop))
+  const { user } = await login('reader', 'read', 'shop')
+  const read = (db: typeof shop, after: string) =>
+    run(Array.fromAsync(changes(db, { after, follow: false })))
+  const { cursor } = (await read(user.database('shop'), 'now'))[0]!
+  await run(shop.execute('insert into t values (1)'))
+  await run(fleet.move('shop', 'c1'))
+  expect(await read(user.database('shop'), cursor)).toMatchObject([{ changes: [{ op: 'insert' }] }])
+  for (const cluster of ['c1', 'c2']) {
+    await run(fleet.copyDatabase('shop', `copy-${cluster}`, { cluster }))
+    const stored = 'select sum(length(rows)) as bytes from sqlite_quorumlite_changes'
+    expect(await run(fleet.database(`copy-${cluster}`).query(stored))).toEqual([{ bytes: 0 }])
+  }
+})
 
 test("a tenant's token works wherever its database is, and gains nothing on any route", async () => {
   const { world, fleet, run, codeOf, login, copiesOf } = await setUp()

@@ -49,6 +49,21 @@ function parentsAndNames(spans: ReadableSpan[]): string[] {
   })
 }
 
+test('the span of a failed statement has only its keywords', async () => {
+  const spans = await spansOf(async () => {
+    for (const sql of ['update t set a = "hunter"', 'hunter select'])
+      await expect(db.execute(sql)).rejects.toThrow('hunter')
+    await expect(Array.fromAsync(db.stream('select ‘hunter’'))).rejects.toThrow('hunter')
+  })
+  expect(spans.map(({ name, attributes }) => [name, attributes['db.query.text']])).toEqual([
+    ['UPDATE main', 'update ? set ? = ?'],
+    ['SQL main', '? select'],
+    ['SELECT main', 'select ?'],
+  ])
+  const recorded = spans.map(({ attributes, status, events }) => [attributes, status, events])
+  expect(JSON.stringify(recorded)).not.toMatch(/hunter/i)
+})
+
 test('a span says why its statement has not run in the calling thread', async () => {
   const large = 'select zeroblob(300000)'
   const spans = await spansOf(async () => {

@@ -143,7 +143,7 @@ describe.each(['a remote client', 'a token', 'a page cache', 'the leader', 'a fo
         for (const call of calls) await expect(call()).rejects.toThrow()
       })
       expect(counts).toEqual({
-        'select ? from missing': [4, 0, 4],
+        'select ? from ?': [4, 0, 4],
         [SELECT]: [1, 0, 1],
         'select ?…': [1, 0, 1],
       })

@@ -62,7 +62,7 @@ test('every method of db.local counts', async () => {
   expect(await counts()).toEqual({
     [sql]: [5, 1_009, 1],
     'select json(?)': [1, 0, 1],
-    'select * from missing': [1, 0, 1],
+    'select * from ?': [1, 0, 1],
   })
 })
 

@@ -34,10 +34,14 @@ test('the error of a statement reveals literals that are quoted wrongly', () => 
   expect(normalizeSql(sql, { error: 'near "Brien": syntax error' })).toBe(
     'insert into t values (?…',
   )
-  const error = 'no such column: "x" - should this be a string literal in single-quotes?'
-  expect(normalizeSql('select 1 from "t" where a = "x"', { error })).toBe(
-    'select ? from "t" where a = ?',
-  )
+})
+
+test('a statement that may not have compiled keeps only keywords and known names', () => {
+  const options = { isKnownName: (name: string) => ['t', 'a'].includes(name) }
+  const sql = `select p@ss#w0rd, :A, ?2 from "T", 'u' where "x" = a and a in (1, 2) or $$x$$`
+  const expected = 'select ?, :A, ?2 from "T", ? where ? = a and a in (?, …) or ?'
+  expect(normalizeSql(sql, options)).toBe(expected)
+  expect(normalizeSql(normalizeSql(sql, {}), options)).toBe(expected)
 })
 
 test.each([

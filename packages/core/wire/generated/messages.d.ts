@@ -36,9 +36,23 @@ export interface PrincipalState {
    */
   readonly limitedGrants?: readonly Grant[] | undefined
   readonly revocations?: readonly Revocation[] | undefined
+  readonly feedKeys?: readonly FeedKey[] | undefined
 }
 
 export declare const PrincipalState: MessageCodec<PrincipalState>
+
+/**
+ * The secret for the tags in a principal's cursors of the change feed. Access that began before
+ * cluster version 8, or with the role "admin", has none.
+ */
+export interface FeedKey {
+  /** As in Grant. */
+  readonly database: string
+  /** 32 random hex digits. */
+  readonly key: string
+}
+
+export declare const FeedKey: MessageCodec<FeedKey>
 
 /** A role on columns of a table or view. */
 export interface TableGrant {
@@ -133,6 +147,8 @@ export interface GrantRole {
   readonly role: string
   /** Revocations whose objects were dropped. They are deleted, so that they do not prevent the role. */
   readonly obsolete?: readonly Revocation[] | undefined
+  /** For `FeedKey.key`, if the principal needs a new one. The leader sets it from cluster version 8 on. */
+  readonly feedKey?: string | undefined
 }
 
 export declare const GrantRole: MessageCodec<GrantRole>
@@ -165,6 +181,8 @@ export interface TableAccess {
   readonly isWithheld?: boolean | undefined
   /** The positions in other entries whose revocations only the named objects have inherited. */
   readonly inherited?: readonly TableAccessPart[] | undefined
+  /** As in GrantRole. */
+  readonly feedKey?: string | undefined
 }
 
 export declare const TableAccess: MessageCodec<TableAccess>

@@ -80,6 +80,10 @@ export const PrincipalState = {
       for (var i = 0; i < m.revocations.length; ++i)
         Revocation.encode(m.revocations[i], w.uint32(90).fork(), q + 1).ldelim()
     }
+    if (m.feedKeys != null && m.feedKeys.length) {
+      for (var i = 0; i < m.feedKeys.length; ++i)
+        FeedKey.encode(m.feedKeys[i], w.uint32(162).fork(), q + 1).ldelim()
+    }
 
     return w
   },
@@ -140,6 +144,63 @@ export const PrincipalState = {
           if (u !== 2) break
           if (!(m.revocations && m.revocations.length)) m.revocations = []
           m.revocations.push(Revocation.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 20: {
+          if (u !== 2) break
+          if (!(m.feedKeys && m.feedKeys.length)) m.feedKeys = []
+          m.feedKeys.push(FeedKey.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const FeedKey = {
+  create: () => ({ database: '', key: '' }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.key != null && m.key !== '') w.uint32(18).string(m.key)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || FeedKey.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.key = v
+          else m.key = ''
           continue
         }
       }
@@ -638,6 +699,7 @@ export const GrantRole = {
       for (var i = 0; i < m.obsolete.length; ++i)
         Revocation.encode(m.obsolete[i], w.uint32(82).fork(), q + 1).ldelim()
     }
+    if (m.feedKey != null && m.feedKey !== '') w.uint32(162).string(m.feedKey)
 
     return w
   },
@@ -680,6 +742,12 @@ export const GrantRole = {
           if (u !== 2) break
           if (!(m.obsolete && m.obsolete.length)) m.obsolete = []
           m.obsolete.push(Revocation.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 20: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.feedKey = v
+          else delete m.feedKey
           continue
         }
       }
@@ -781,6 +849,7 @@ export const TableAccess = {
       for (var i = 0; i < m.inherited.length; ++i)
         TableAccessPart.encode(m.inherited[i], w.uint32(106).fork(), q + 1).ldelim()
     }
+    if (m.feedKey != null && m.feedKey !== '') w.uint32(162).string(m.feedKey)
 
     return w
   },
@@ -871,6 +940,12 @@ export const TableAccess = {
           if (u !== 2) break
           if (!(m.inherited && m.inherited.length)) m.inherited = []
           m.inherited.push(TableAccessPart.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 20: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.feedKey = v
+          else delete m.feedKey
           continue
         }
       }

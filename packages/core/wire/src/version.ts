@@ -50,6 +50,9 @@ export const REVOCATIONS_VERSION = 8
 /** From this cluster version on, the state has the tokens that have left foreign keys off. */
 export const FOREIGN_KEY_REPORTS_VERSION = 8
 
+/** From this cluster version on, new access gets a key for its cursors of the change feed. */
+export const FEED_KEYS_VERSION = 8
+
 /** The highest cluster version of this code. */
 export const CLUSTER_VERSION: number = CLUSTER_FORMATS.length - 1
 

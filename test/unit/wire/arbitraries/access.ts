@@ -53,6 +53,7 @@ export const principalState = fc.oneof(
     limitedGrants: some(fc.record(grant)),
     tableGrants: some(fc.record({ database: text, role: tableRole, nonce, scope, ...part })),
     revocations: some(fc.record({ database: text, role: tableRole, ...part })),
+    feedKeys: some(fc.record({ database: text, key: fc.stringMatching(/^[0-9a-f]{32}$/) })),
   }),
 )
 const token = { ...description, storedKey: bytesOf(32), serverKey: bytesOf(32) }

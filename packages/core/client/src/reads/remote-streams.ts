@@ -166,12 +166,29 @@ export class RemoteExportStream
   extends RemoteStream<ExportChunk, ExportHead, Uint8Array>
   implements ExportStream
 {
+  #started: Promise<void> | undefined
+
   constructor(chunks: ChunkStream<ExportChunk>, observe: ObservePosition) {
     super(chunks, observe, 'bytes')
   }
 
   protected toHead({ bytesTotal, nodeId }: ExportChunk, position: LogPosition): ExportHead {
     return { bytesTotal, nodeId, position }
+  }
+
+  protected override async peek(): Promise<ExportChunk | undefined> {
+    await (this.#started ??= this.#skipProgress())
+    return super.peek()
+  }
+
+  /** The size of the file is final only in the first chunk that has data. */
+  async #skipProgress(): Promise<void> {
+    const isProgress = (chunk?: ExportChunk): boolean => chunk?.data.length === 0 && !chunk.last
+    try {
+      while (isProgress(await this.chunks.peek())) this.chunks.consume()
+    } catch (error) {
+      throw this.toStreamError(error)
+    }
   }
 
   protected async *read(): AsyncGenerator<Uint8Array, undefined> {

@@ -6,7 +6,13 @@ import type {
   Tracer,
   TracerProvider,
 } from '@opentelemetry/api'
-import { QuorumliteError, redactSql, type SlowPath } from '@quorumlite/wire'
+import {
+  firstWord,
+  QuorumliteError,
+  redactFailedSql,
+  redactSql,
+  type SlowPath,
+} from '@quorumlite/wire'
 import type { StatementInput } from '../api/sql-template.ts'
 
 const CLIENT: SpanKind.CLIENT = 2
@@ -54,9 +60,9 @@ export class CallTracer {
     if (!this.#findProvider()) return undefined
     // The statement may not have been validated yet, so it can be of any type.
     const sql: unknown = typeof statement === 'string' ? statement : statement?.sql
-    const text = typeof sql === 'string' ? redactSql(sql) : ''
-    const operation = /^[a-z]{1,12}\b/i.exec(text)?.[0].toUpperCase() ?? 'SQL'
-    return this.#start(operation, { 'db.query.text': text })
+    const text = typeof sql === 'string' ? sql : ''
+    const operation = /^[a-z]+$/.exec(redactFailedSql(firstWord(text)))?.[0].toUpperCase() ?? 'SQL'
+    return this.#start(operation, {}, text)
   }
 
   startBatch(statements: readonly StatementInput[]): CallSpan | undefined {
@@ -74,12 +80,13 @@ export class CallTracer {
     )
   }
 
-  #start(operation: string, own: Attributes): CallSpan | undefined {
+  #start(operation: string, own: Attributes, sql?: string): CallSpan | undefined {
     const tracer = this.#findTracer()
     if (!tracer) return undefined
     const attributes = { ...this.#attributes(operation), ...own }
     return toCallSpan(
       tracer.startSpan(`${operation} ${this.#database}`, { kind: CLIENT, attributes }),
+      sql,
     )
   }
 
@@ -116,13 +123,16 @@ async function endAfter<T>(span: CallSpan, call: Promise<T>): Promise<T> {
   }
 }
 
-function toCallSpan(span: Span): CallSpan {
+/** The text is recorded at the end, because a name in a statement that fails may be a value. */
+function toCallSpan(span: Span, sql?: string): CallSpan {
+  let redact: (sql: string) => string = redactSql
   return {
     setSlowPath(reason) {
       if (reason) span.setAttribute('quorumlite.slow_path', reason)
     },
     fail(error) {
       if (!span.isRecording()) return
+      redact = redactFailedSql
       const code = error instanceof QuorumliteError ? error.code : undefined
       span.setAttribute('error.type', code ?? (error instanceof Error ? error.name : '_OTHER'))
       if (code) span.setAttribute('db.response.status_code', code)
@@ -130,7 +140,9 @@ function toCallSpan(span: Span): CallSpan {
     },
     end() {
       try {
-        if (span.isRecording()) span.end()
+        if (!span.isRecording()) return
+        if (sql !== undefined) span.setAttribute('db.query.text', redact(sql))
+        span.end()
       } catch {
         // A broken span processor must not make a committed write look failed.
       }

@@ -1,8 +1,9 @@
 import type { Clock } from '@quorumlite/runtime'
-import type { SlowRun, SqlClient, StatementCountsReport } from '@quorumlite/sql'
-import { type NodeLimits, type SlowStatement, withEllipsis } from '@quorumlite/wire'
+import type { SlowRun, SqlClient, StatementCounts, StatementCountsReport } from '@quorumlite/sql'
+import { type NodeLimits, normalizeSql, type SlowStatement, withEllipsis } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
 import { explainStatement } from './explain-statement.ts'
+import { NO_NAMES, SchemaNames } from './schema-names.ts'
 import { type StatementEntry, StatementTable } from './statement-table.ts'
 
 export interface StatementStatisticsOptions {
@@ -25,12 +26,17 @@ const EXPLAINING_MAX = 4
 const EXPLAIN_TIMEOUT_MS = 2_000
 /** How long to wait for a busy thread. Its latest counts are then missing from the result. */
 const FLUSH_TIMEOUT_MS = 500
+/** The names of this much SQL are checked in one turn of the event loop. */
+const CHECKED_UNITS_PER_TURN = 16_384
+/** While this much SQL waits for that check, further failed statements are counted without a text. */
+const UNCHECKED_UNITS_MAX = 4 * 1024 * 1024
 
 /**
  * Collects what the threads of this node have counted. The threads report when they are asked, and
  * after each slow run, which becomes an event.
  */
 export class StatementStatistics {
+  readonly schemaNames: SchemaNames
   readonly #options: StatementStatisticsOptions
   readonly #table: StatementTable
   /** The threads to ask, each with its request in flight. */
@@ -40,10 +46,14 @@ export class StatementStatistics {
   readonly #resetsMs = new Map<number, number>()
   #slowRuns = 0
   #explaining = 0
+  /** Resolves when the failed statements that were reported so far are in the table. */
+  #checked: Promise<void> = Promise.resolve()
+  #uncheckedUnits = 0
 
   constructor(options: StatementStatisticsOptions) {
     const { sql, limits, clock } = options
     this.#options = options
+    this.schemaNames = new SchemaNames(sql, clock)
     this.#table = new StatementTable(limits.statementStatisticsMax || 2 * SLOW_STATEMENTS_MAX)
     this.#sinceMs = clock.wallMs()
     sql.on('statementCounts', (report) => this.add(report))
@@ -74,7 +84,16 @@ export class StatementStatistics {
   }
 
   add({ counts, slowRuns }: StatementCountsReport): void {
-    for (const each of counts) this.#table.add(each)
+    const unchecked: StatementCounts[] = []
+    for (const each of counts) {
+      if (!each.hasUncheckedNames) this.#table.add(each)
+      else if (this.#uncheckedUnits > UNCHECKED_UNITS_MAX) this.#table.add({ ...each, sql: '…' })
+      else {
+        unchecked.push(each)
+        this.#uncheckedUnits += each.sql.length
+      }
+    }
+    if (unchecked.length > 0) this.#checked = this.#checked.then(() => this.#addChecked(unchecked))
     for (const run of slowRuns) {
       const entry = this.#table.find(run)
       if (entry) void this.#logSlow(entry, run)
@@ -117,13 +136,31 @@ export class StatementStatistics {
     if (!isInTime) clear()
   }
 
+  /** Adds the counts of failed statements, without the names that their databases lack. */
+  async #addChecked(counts: readonly StatementCounts[]): Promise<void> {
+    const { clock, databaseName } = this.#options
+    let units = 0
+    for (const [database, group] of Map.groupBy(counts, (each) => each.database)) {
+      const names = databaseName(database) ? await this.schemaNames.of(database) : NO_NAMES
+      for (const each of group) {
+        const sql = normalizeSql(each.sql, { isKnownName: (name) => names.has(name) })
+        this.#table.add({ ...each, sql })
+        this.#uncheckedUnits -= each.sql.length
+        if ((units += each.sql.length) < CHECKED_UNITS_PER_TURN) continue
+        units = 0
+        await new Promise<void>((resume) => clock.setImmediate(resume))
+      }
+    }
+    this.#table.trim()
+  }
+
   #flush(): Promise<unknown> {
     const sources = this.#sources
     for (const [flush, inFlight] of sources) {
       const onEnd = (): void => void sources.set(flush, undefined)
       if (!inFlight) sources.set(flush, flush().then(onEnd, onEnd))
     }
-    return Promise.all([...sources.values()] as Promise<unknown>[])
+    return Promise.all([...sources.values()] as Promise<unknown>[]).then(() => this.#checked)
   }
 
   #withinTimeout(work: Promise<unknown>): Promise<boolean> {

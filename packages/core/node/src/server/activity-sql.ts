@@ -1,7 +1,7 @@
 // Extracts the SQL text that `activity` shows. Requests keep their statements encoded and may be
 // large, so only the beginning is decoded.
 
-import { peekBatchSql, peekLogsSql, peekSql, redactSql } from '@quorumlite/wire'
+import { peekBatchSql, peekLogsSql, peekSql, redactFailedSql, redactSql } from '@quorumlite/wire'
 import type { Responder } from './responder.ts'
 
 /**
@@ -21,9 +21,12 @@ export function peekStatement(statement: Uint8Array): string[] {
   return [peekSql(statement, TEXT_BYTES_MAX)]
 }
 
-export function sqlOfStep({ request, uploadedSql }: Responder): readonly string[] {
-  if (request.kind !== 'step' || 'upload' in request.value.statement) return uploadedSql ?? []
-  return peekStatement(request.value.statement)
+export function sqlOfStep({ request, uploadedSql, hasStepFailed }: Responder): readonly string[] {
+  const texts =
+    request.kind !== 'step' || 'upload' in request.value.statement
+      ? (uploadedSql ?? [])
+      : peekStatement(request.value.statement)
+  return hasStepFailed ? texts.map(redactFailedSql) : texts
 }
 
 /** Returns the SQL of the first statement in the logs of a grant. */

@@ -41,7 +41,9 @@ export function handleAdminRequest(
     responder.scheduleSend(() => {
       const isBrief = body.value.withoutDatabases ?? false
       const limits = isBrief ? [] : quotas.usage()
-      const caller = !isBrief && login.tokenId && { caller: encodePrincipal(login.principal) }
+      // With its feed keys, a principal could turn another's cursor into one of its own.
+      const caller = !isBrief &&
+        login.tokenId && { caller: encodePrincipal({ ...login.principal, feedKeys: new Map() }) }
       const value = { ...replica.status(body.value), ...monitored(isBrief), limits, ...caller }
       return { kind: 'status', value }
     })

@@ -14,7 +14,7 @@ import {
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import { assertFormed, LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
-import { hasRole, type Login } from './access/login-identity.ts'
+import { hasRole, isAdminOf, type Login } from './access/login-identity.ts'
 import { restrictionOf } from './access/restrict-statements.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { requireAttached, requireDatabase } from './request-validation.ts'
@@ -124,6 +124,12 @@ export class BeginHandler {
         name,
         request.attach,
       ),
+      reader: {
+        principal: this.#login.principal,
+        database: name,
+        attach: request.attach,
+        access: state.access,
+      },
       basis,
       isUnlocked: concurrent,
       startedMs,
@@ -164,6 +170,7 @@ export class BeginHandler {
         snapshot: responder.isInProcess ? snapshot : undefined,
         stream,
         principal,
+        isAdmin: isAdminOf(this.#login.principal, name, request.attach),
       },
       (report) => {
         if (!open.refuseBegin) return

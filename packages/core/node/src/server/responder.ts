@@ -21,7 +21,7 @@ import type { Usage, UsageAccount } from '../monitoring/principal-usage.ts'
 import type { ConfirmedAddresses } from '../replica/raft/confirmed-addresses.ts'
 import type { Database } from '../replica/state-machine/database-catalog.ts'
 import type { WriteOrigin } from '../replica/writes/write-operation-types.ts'
-import type { Login } from './access/login-identity.ts'
+import { isAdminOf, type Login } from './access/login-identity.ts'
 import { redact } from './access/redact-response.ts'
 import { type ClientScheduler, StreamTasks } from './client-scheduler.ts'
 import type { DatabaseLoad } from './fleet/index.ts'
@@ -99,6 +99,8 @@ export class Responder {
   uploadedSql: readonly string[] | undefined = undefined
   /** For a statement in a transaction: its request id at the SQL worker. Otherwise 0. */
   stepId = 0
+  /** For a statement in a transaction: whether it has failed. */
+  hasStepFailed = false
   /** For a statement in a transaction: the id of that transaction. Otherwise 0. */
   transaction = 0
   /** The address of the HTTP client, if a gateway has sent the request. */
@@ -237,6 +239,10 @@ export class ResponseStream implements WriteOrigin {
 
   get isSendingParts(): boolean {
     return this.#largeResults.length > 0
+  }
+
+  isAdminOf(database: string): boolean {
+    return isAdminOf(this.login.principal, database)
   }
 
   get hasLoginEnded(): boolean {

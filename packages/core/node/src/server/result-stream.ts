@@ -13,6 +13,7 @@ import {
   type Rows,
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
+import { isAdminOf } from './access/login-identity.ts'
 import { restrictQuery } from './access/restrict-statements.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { QuerySlots } from './quotas/query-slots.ts'
@@ -165,7 +166,7 @@ export class ResultStream {
   #query(database: number, request: QueryRequest): void {
     const attach = requireAttached(this.#replica.state, request.attach)
     const { principal, login } = this.#responder.stream
-    const statement = restrictQuery(login.principal, request)
+    const statement = restrictQuery(login.principal, request, this.#replica.state.access)
     const rows = !attach && this.#replica.reader.query(database, statement, principal)
     if (rows) {
       const origin = this.#originAt(rows.index)
@@ -174,13 +175,13 @@ export class ResultStream {
     if (this.#clientGrantsCredit) {
       this.#countAsOpen(database)
       this.#onFirstRows = this.#admit(request)
-      return this.#queryWorker(database, statement, attach)
+      return this.#queryWorker(database, request, statement, attach)
     }
     this.#admit(request)
     this.#withdraw = this.#slots.acquire(() => {
       const release = (): void => this.#slots.release(database)
       this.#responder.whenAnswered(() => this.#responder.stream.whenDrained(release))
-      this.#queryWorker(database, statement, attach)
+      this.#queryWorker(database, request, statement, attach)
     }, database)
   }
 
@@ -202,12 +203,27 @@ export class ResultStream {
     this.#responder.whenAnswered(() => openReads.release(stream, 1, database))
   }
 
-  #queryWorker(database: number, statement: Uint8Array, attach?: AttachedDatabase[]): void {
+  #queryWorker(
+    database: number,
+    request: QueryRequest,
+    statement: Uint8Array,
+    attach?: AttachedDatabase[],
+  ): void {
     const { reader, sql } = this.#replica
-    const { id: stream, principal } = this.#responder.stream
+    const { id: stream, principal, login } = this.#responder.stream
+    const isAdmin = isAdminOf(login.principal, request.database, request.attach)
     const credit = this.#takeCredit()
     const time = raisedTimeOf({ principal }, this.#timeoutMs)
-    const command = { kind: 'query' as const, database, statement, credit, stream, principal, time }
+    const command = {
+      kind: 'query' as const,
+      database,
+      statement,
+      credit,
+      stream,
+      principal,
+      isAdmin,
+      time,
+    }
     this.#requestId = sql.ask(attach ? { ...command, attach } : command, (report) => {
       if (report.kind === 'refused') return this.fail(failureToError(report.failure))
       if (report.kind !== 'rows') return

@@ -194,6 +194,9 @@ export class StatementAudit implements ResponseObserver {
       ...(attached && { attached }),
       ...(number && { transaction: `${replica.nodeId}.${responder.stream.id}.${number}` }),
     }
+    const databases = [watched, ...(watched.attach ?? [])].flatMap(
+      ({ database = '' }) => replica.state.databases.find(database)?.id ?? [],
+    )
     const outcomes = outcomesOf(response, texts.length, parts)
     for (const [i, sql] of texts.entries()) {
       if (isSessionPreamble(sql)) continue
@@ -203,7 +206,7 @@ export class StatementAudit implements ResponseObserver {
         timeline: toBuffer(position.timelineId).toString('hex'),
       }
       const details = { ...common, rows: rows + watched.rows, ...commit }
-      events.add({ ...client, sql, details, ...outcome })
+      events.add({ ...client, sql, databases, details, ...outcome })
     }
   }
 }

@@ -85,7 +85,11 @@ export class StreamListener {
     this.#usage = usage
     this.#activity = new ActivityHandler(replica, logins, this.#connections)
     const isLeader = (): boolean => replica.raft.role === 'leader'
-    this.#statementEvents = new StatementEvents(clock, options.onEvent)
+    this.#statementEvents = new StatementEvents(
+      clock,
+      options.onEvent,
+      replica.statements.schemaNames,
+    )
     this.#cascades = new CascadeGuard(options.replica)
     this.#archive = new ArchiveMonitor({ clock, metrics, isLeader, onEvent: options.onEvent })
     this.#load = new DatabaseLoad(clock, options.readActiveMs ?? (() => 0))

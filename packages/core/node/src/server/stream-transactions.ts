@@ -5,6 +5,7 @@ import type { ReadBasis } from '../replica/writes/writer-epochs.ts'
 import { sqlOfStep } from './activity-sql.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { Responder, ResponseStream } from './responder.ts'
+import type { Reader } from './access/feed-access.ts'
 import type { TransactionRegistry } from './transaction-registry.ts'
 
 export interface OpenTransaction {
@@ -14,6 +15,8 @@ export interface OpenTransaction {
   readonly concurrent: boolean
   /** What has to precede its SQL. Table grants that are added later do not apply to it. */
   readonly restriction: string
+  /** The principal as it was at BEGIN, because the snapshot is older than any later grant. */
+  readonly reader: Reader
   /**
    * The term in which the transaction began. A rollback uses it to confirm that what the transaction
    * has read was current. Undefined if the transaction is read-only.

@@ -15,6 +15,7 @@ import type { Replica } from '../replica/replica.ts'
 import type { WriteOperation } from '../replica/writes/write-operation-types.ts'
 import { unconfirmed } from '../replica/writes/write-errors.ts'
 import type { Login } from './access/login-identity.ts'
+import { withFeedAccess } from './access/feed-access.ts'
 import { restrictStatement } from './access/restrict-statements.ts'
 import { peekLogs, peekStatement } from './activity-sql.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
@@ -146,7 +147,10 @@ export class TransactionHandler {
       throw limitExceeded('TOO_MANY_REQUESTS', 'stepsPerTransactionMax', message)
     }
     const sent = 'upload' in statement ? this.#uploads.take(statement.upload, responder) : statement
-    const restricted = restrictStatement(open.restriction, sent)
+    const restriction = open.readOnly
+      ? withFeedAccess(open.reader, open.restriction, sent)
+      : open.restriction
+    const restricted = restrictStatement(restriction, sent)
     const encoded = open.readOnly ? restricted : this.#mark(open.name, restricted)
     const command = { kind: 'step' as const, transaction, statement: encoded }
     const isUpload = 'upload' in statement
@@ -166,6 +170,7 @@ export class TransactionHandler {
       command,
       (report) => {
         open.steps.delete(responder)
+        responder.hasStepFailed = report.kind === 'refused'
         if (report.kind === 'refused')
           responder.fail(this.#transactions.reasonOf(transaction, report.failure))
         if (report.kind === 'stepped') open.isUnlocked = report.isUnlocked ?? false

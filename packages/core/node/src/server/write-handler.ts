@@ -18,6 +18,7 @@ import type { Replica } from '../replica/replica.ts'
 import { type Respond, sessionExpired } from '../replica/writes/pending-writes.ts'
 import type { WriteOperation } from '../replica/writes/write-operation-types.ts'
 import type { TokenClock } from './access/token-clock.ts'
+import { withNewFeedKey } from './access/feed-access.ts'
 import { checkedAccessChange } from './access/check-access-change.ts'
 import { authorizeWrite, needsWriteRole } from './access/authorization.ts'
 import { hasAccess, type Login } from './access/login-identity.ts'
@@ -152,15 +153,15 @@ export class WriteHandler {
         return { kind: 'copyDatabase', ...operation.value, origin }
       case 'setSizeLimit':
         return { kind: 'setSizeLimit', ...checkedSizeLimit(operation.value), origin }
-      case 'changeAccess':
-        return {
-          kind: 'changeAccess',
-          change: checkedAccessChange(operation.value, this.#tokenClock, this.#replica.state),
-          origin,
-        }
+      case 'changeAccess': {
+        const change = checkedAccessChange(operation.value, this.#tokenClock, this.#replica.state)
+        return { kind: 'changeAccess', change: withNewFeedKey(change, this.#replica), origin }
+      }
       case 'changeFleet': {
         const change = checkedFleetChange(operation.value, this.#tokenClock, this.#replica.state)
-        return { kind: 'changeFleet', change, origin }
+        if (change.kind !== 'changeFleetAccess') return { kind: 'changeFleet', change, origin }
+        const value = withNewFeedKey(change.value, this.#replica)
+        return { kind: 'changeFleet', change: { ...change, value }, origin }
       }
       case 'putCommit':
         return { kind: 'putCommit', ...operation.value, origin }

@@ -3,6 +3,7 @@ import {
   type CaptureSettings,
   CHANGES_TABLE,
   clockUncertaintyMs,
+  KEYED_TAGS_MIN,
   PAGE_BYTES,
   QuorumliteError,
   type TrimChangesRequest,
@@ -116,7 +117,9 @@ export function trimChanges(own: OwnStatements, through: TrimChangesRequest): bo
   const isGiven = through.number > 0
   const number = isGiven ? through.number : newest
   const [foundTag = through.tag] = own.get(TAG_OF, [number]) ?? []
-  if (isGiven && (through.history !== history || number > newest || foundTag !== through.tag)) {
+  // The tag in the cursor of a principal below `admin` can only be checked with that principal's key.
+  const hasOtherTag = foundTag !== through.tag && through.tag < KEYED_TAGS_MIN
+  if (isGiven && (through.history !== history || number > newest || hasOtherTag)) {
     const message = "the cursor does not match this database's change feed"
     throw new QuorumliteError('CURSOR_INVALID', message)
   }

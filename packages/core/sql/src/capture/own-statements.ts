@@ -21,9 +21,11 @@ export class OwnStatements {
     this.#connection = connection
   }
 
-  /** The first row of a query with a constant text. */
+  /** The first row of a query with a constant text, which may read the feed for any principal. */
   get(sql: string, parameters?: readonly SqlParameter[]): SqlValue[] | undefined {
-    return this.#keep(sql).get(parameters, { integers: 'mixed' })
+    return this.buffer.trusting('rows', () =>
+      this.#keep(sql).get(parameters, { integers: 'mixed' }),
+    )
   }
 
   /** The number that a query with a constant text returns. */

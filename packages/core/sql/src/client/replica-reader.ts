@@ -56,6 +56,7 @@ export class ReplicaReader {
   /** The reader number that the SQL worker has assigned to this thread's engine. */
   #number = 0
   #closed = false
+  #isOfSecretHolder = false
   /** Counts the failures of the engine of the SQL worker. */
   #generation = 0
   #attaching: Promise<void> | undefined
@@ -96,6 +97,7 @@ export class ReplicaReader {
     if (!address || statement.length > BYTES_MAX) return undefined
     const decoded = decodeStatement(statement)
     if (!this.#knownTexts.get(decoded.sql)) return undefined
+    this.#isOfSecretHolder = !principal
     const rows = this.#reader.query(database, address, decoded, principal)
     if (this.#engine.closed) this.#detach()
     if (isSlowPath(rows)) return undefined
@@ -136,6 +138,8 @@ export class ReplicaReader {
       const engine = await openReader(attached)
       if (this.#closed || generation !== this.#generation) return engine[Symbol.dispose]()
       engine.setMemoryLimit(limits.connectionMemoryBytes + WORKING_BYTES)
+      // The SQL worker repeats a denied query, and knows whether its token has the role `admin`.
+      engine.setMayReadDeleted(() => this.#isOfSecretHolder)
       this.#engine = engine
       this.#reader = new BudgetedReader({
         engine,

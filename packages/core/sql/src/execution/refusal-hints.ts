@@ -69,6 +69,8 @@ const ALL_COLUMNS = /(?:\b(?:select|distinct|all|returning)|[,.])\s*\*/i
 
 /** Returns the hint for a statement that table grants do not allow. */
 export function denialHint(message: string, sql: string): string {
+  if (message.endsWith(' that keeps deleted values'))
+    return "The change feed's table, the samples of ANALYZE and the shadow tables of an index require the role 'admin'. Use changes(), or query the virtual table itself."
   return `${remedyFor(message, sql)} See docs/guides/table-permissions.md.`
 }
 

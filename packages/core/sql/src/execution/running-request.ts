@@ -1,5 +1,5 @@
 import type { Clock } from '@quorumlite/runtime'
-import type { SqlTime, SqlTimeReport } from '../protocol/request-messages.ts'
+import type { FromStream, SqlTime, SqlTimeReport } from '../protocol/request-messages.ts'
 import type { StatementCountsReport } from '../protocol/statistics-messages.ts'
 import { StatementRecorder, type StatementRecorderOptions } from './statement-recorder.ts'
 import { NO_REQUEST, SQL_WORKER_THREAD, type ThreadSignals } from './thread-signals.ts'
@@ -34,6 +34,7 @@ export class RunningRequest {
   /** The database of the running request, or 0 between requests. */
   #database = 0
   #principal = 0
+  #mayReadDeleted = false
   #startedMs = 0
   #startedWallMs = 0
 
@@ -48,12 +49,24 @@ export class RunningRequest {
     return this.#cancellable !== NO_REQUEST && this.signals.isCancelled(this.#cancellable)
   }
 
+  /** The engine asks this when a statement reads a table that keeps deleted values. */
+  get mayReadDeleted(): boolean {
+    return this.#mayReadDeleted
+  }
+
+  /** As `begin`, for a short query, which is neither timed nor cancellable. */
+  beginShort(database: number, { principal, isAdmin }: FromStream): void {
+    this.#mayReadDeleted = !principal || isAdmin === true
+    this.statements.beginRequest(database, principal)
+  }
+
   /**
    * Attributes the statements that follow to this request. The clock is not read between
    * consecutive requests of the same database and principal.
    */
-  begin(requestId: number, database: number, principal: number = 0): void {
+  begin(requestId: number, database: number, owner: FromStream): void {
     const { clock, thread } = this.#options
+    const { principal = 0 } = owner
     if (database !== this.#database || principal !== this.#principal) {
       this.end()
       this.#database = database
@@ -63,7 +76,7 @@ export class RunningRequest {
       // not read it.
       if (thread !== SQL_WORKER_THREAD) this.#startedWallMs = clock.wallMs()
     }
-    this.statements.beginRequest(database, principal)
+    this.beginShort(database, owner)
     this.#cancellable = requestId
     this.signals.setRunning(thread, requestId, this.#startedWallMs)
   }

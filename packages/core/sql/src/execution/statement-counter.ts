@@ -26,6 +26,7 @@ const shapes = new LRUCache<string, string | false>({ max: SHAPES_MAX })
 export class StatementCounter {
   readonly database: number
   readonly sql: string
+  readonly hasUncheckedNames: boolean
   readonly key: string
   /** Whether it is a query, or an INSERT, UPDATE or DELETE. */
   readonly hasPlan: boolean
@@ -57,28 +58,36 @@ export class StatementCounter {
     return counter
   }
 
+  /** @param error the message with which the text has failed, unless it is known to compile */
   static ofText(database: number, text: string, error?: string): StatementCounter {
     return new StatementCounter({
       database,
       sql: normalize(withoutRestriction(text), error),
+      hasUncheckedNames: error !== undefined,
       sample: undefined,
     })
   }
 
-  constructor({ database, sql, sample }: Omit<StatementCounts, 'totals'>) {
+  constructor({
+    database,
+    sql,
+    hasUncheckedNames = false,
+    sample,
+  }: Omit<StatementCounts, 'totals'>) {
     this.database = database
     this.sql = sql
-    this.key = `${database} ${sql}`
+    this.hasUncheckedNames = hasUncheckedNames
+    this.key = `${database}${hasUncheckedNames ? '?' : ' '}${sql}`
     this.hasPlan = DATA_VERB.test(sql)
     this.sample = sample
   }
 
   /** Returns the counts, and starts again from zero. */
   take(): StatementCounts {
-    const { database, sql, sample, totals } = this
+    const { database, sql, hasUncheckedNames, sample, totals } = this
     this.totals = noTotals()
     this.isListed = false
-    return { database, sql, sample, totals }
+    return { database, sql, ...(hasUncheckedNames && { hasUncheckedNames }), sample, totals }
   }
 
   /** Removes it from the present attempt, and returns the next counter of that attempt. */

@@ -134,7 +134,9 @@ export class StatementRecorder implements RunObserver {
     this.#last = undefined
     if (!this.#countsAll || this.isReplay || last?.hasFailed) return
     if (isInternalSql(withoutRestriction(sql))) return
-    const counter = this.#list(StatementCounter.ofText(this.#database, sql, message))
+    const hasCompiled = last?.sql === withoutRestriction(sql).trim()
+    const error = hasCompiled ? undefined : message
+    const counter = this.#list(StatementCounter.ofText(this.#database, sql, error))
     const totals = this.#attempt === 'none' ? counter.totals : this.#tentativeOf(counter)
     totals.errors++
     if (!isTextOf(last, sql)) totals.calls++
@@ -150,12 +152,13 @@ export class StatementRecorder implements RunObserver {
   }
 
   /** Returns the counter of a text that has just run here or in a write thread, if it has a plan. */
-  find(database: number, sql: string): StatementCounter | undefined {
+  find(database: number, sql: string, error?: string): StatementCounter | undefined {
     if (!this.#countsAll) return undefined
     const memo = isTextOf(this.#last, sql) ? (this.#last?.memo as StatementCounter) : undefined
     // A block has no plan, and normalizing its whole script would be slow.
     if (!memo && firstWord(sql) === 'begin') return undefined
-    const counter = memo?.database === database ? memo : StatementCounter.ofText(database, sql)
+    const counter =
+      memo?.database === database ? memo : StatementCounter.ofText(database, sql, error)
     return counter.hasPlan ? counter : undefined
   }
 

@@ -49,6 +49,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.bytes(command.statements)
         writer.number(command.stream ?? 0)
         writer.number(command.principal ?? 0)
+        writer.flag(command.isAdmin === true)
         return true
       case 'publishCommit':
         writer.u8(Tag.publishCommit)
@@ -94,6 +95,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.number(credit ?? UNLIMITED)
         writer.number(command.stream ?? 0)
         writer.number(command.principal ?? 0)
+        writer.flag(command.isAdmin === true)
         return true
       }
       default:
@@ -114,6 +116,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
           statements: reader.bytes(),
           stream: reader.number() || undefined,
           principal: reader.number() || undefined,
+          isAdmin: reader.flag() || undefined,
         }
       case Tag.publishCommit:
         return { kind: 'publishCommit', database: reader.number(), speculation: reader.number() }
@@ -156,7 +159,17 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         const limit = credit === UNLIMITED ? {} : { credit }
         const stream = reader.number() || undefined
         const principal = reader.number() || undefined
-        return { kind: 'query', requestId, database, statement, stream, principal, ...limit }
+        const isAdmin = reader.flag() || undefined
+        return {
+          kind: 'query',
+          requestId,
+          database,
+          statement,
+          stream,
+          principal,
+          isAdmin,
+          ...limit,
+        }
       }
     }
   },

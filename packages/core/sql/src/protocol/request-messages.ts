@@ -77,6 +77,8 @@ export interface FromStream {
    * a principal first, and then one of its streams.
    */
   readonly principal?: number | undefined
+  /** Whether the principal has the role `admin` for all databases of the request. */
+  readonly isAdmin?: boolean | undefined
 }
 
 /** On whose behalf a request runs. */

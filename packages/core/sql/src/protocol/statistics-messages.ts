@@ -12,6 +12,8 @@ export interface StatementCounts {
   readonly database: number
   /** The normalized text. */
   readonly sql: string
+  /** Set if the text may not have compiled. Its names must be checked before it is shown. */
+  readonly hasUncheckedNames?: boolean | undefined
   /** Undefined if the statement has no query plan, or is too long to keep. */
   readonly sample: StatementSample | undefined
   readonly totals: StatementTotals

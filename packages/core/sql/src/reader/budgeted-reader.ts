@@ -1,5 +1,6 @@
 import { ClosedError, PageStoreError, type StoreAddress } from '@quorumlite/sqlite'
 import {
+  hasKeyedCursor,
   isSlowPath,
   type LocalSnapshot,
   type LocalWriter,
@@ -7,6 +8,7 @@ import {
   type SlowPath,
   type Statement,
   type UnlockedWriter,
+  withoutIndexRows,
 } from '@quorumlite/wire'
 import type { ConnectionBudget, ConnectionOwner } from '../execution/connection-budget.ts'
 import { PrivateConnections } from '../execution/private-connections.ts'
@@ -64,6 +66,7 @@ export class BudgetedReader {
     principal?: number,
   ): BudgetedRows | SlowPath {
     if (statement.describe || isFilteredFeedQuery(statement)) return 'option'
+    if (hasKeyedCursor(statement) || withoutIndexRows(statement.sql) !== undefined) return 'option'
     if (statement.parameters.cells.length > this.#budget.bytesMax) return 'large_request'
     const { statements } = this.#budget
     statements?.beginRequest(database, principal)

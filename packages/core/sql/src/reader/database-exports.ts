@@ -31,6 +31,8 @@ interface RunningExport extends OpenSnapshot {
   /** The log index of the pinned version. */
   readonly index: number
   readonly pages: Iterator<Uint8Array | undefined, void>
+  /** The size of the file, which can grow until its first page is sent. */
+  pageCount: number
   nextPgno: number
   silentSlices: number
   /** The number of chunks that may be sent before the client grants more. */
@@ -60,7 +62,12 @@ export class DatabaseExports {
       requestId,
       stores: [store],
       pin,
-      pages: scrubPages(pin.pageCount, (pgno) => readVerified(pin, pgno)),
+      pages: scrubPages(
+        pin.pageCount,
+        (pgno) => readVerified(pin, pgno),
+        (plan) => (running.pageCount = plan.pageCount),
+      ),
+      pageCount: pin.pageCount,
       silentSlices: 0,
       index: this.#services.versions.index,
       openedAtMs: this.#services.scheduler.clock.nowMs(),
@@ -96,8 +103,7 @@ export class DatabaseExports {
   }
 
   #sendChunk(running: RunningExport): void {
-    const { requestId, pin, index } = running
-    const { pageCount } = pin
+    const { requestId, index } = running
     let data: Uint8Array
     try {
       data = readChunk(running)
@@ -106,6 +112,7 @@ export class DatabaseExports {
       if (!(error instanceof ClosedError)) throw error
       return this.#refuse(running, new QuorumliteError('SNAPSHOT_TOO_OLD', error.message))
     }
+    const { pageCount } = running
     running.nextPgno += data.length / PAGE_BYTES
     running.openedAtMs = this.#services.scheduler.clock.nowMs()
     const last = running.nextPgno > pageCount
@@ -138,8 +145,8 @@ export class DatabaseExports {
  * Returns the next pages of the file: fewer than a full chunk, or none, if many had to be read
  * ahead. The file is set to rollback-journal mode, so that it can be opened on a read-only medium.
  */
-function readChunk({ pages, pin, nextPgno }: RunningExport): Uint8Array {
-  const data = new Uint8Array(Math.min(CHUNK_PAGES, pin.pageCount - nextPgno + 1) * PAGE_BYTES)
+function readChunk({ pages, pageCount, nextPgno }: RunningExport): Uint8Array {
+  const data = new Uint8Array(Math.min(CHUNK_PAGES, pageCount - nextPgno + 1) * PAGE_BYTES)
   let bytes = 0
   for (let readAhead = 0; bytes < data.length && readAhead < SLICE_PAGES;) {
     const page = pages.next().value

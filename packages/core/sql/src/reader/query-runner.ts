@@ -9,6 +9,7 @@ import {
   type Statement as StatementText,
   ROWS_CHUNK_BYTES,
   ROWS_CHUNK_BYTES_MAX,
+  withoutIndexRows,
 } from '@quorumlite/wire'
 import { beginSnapshot } from './begin-snapshot.ts'
 import type { ConnectionSource } from './connection-pool.ts'
@@ -18,6 +19,7 @@ import { failure, lacksMemory, toStatementFailure, writesRefused } from '../exec
 import { bindParameters, prepareOne } from '../execution/prepare-and-run.ts'
 import type { RequestOwner, RowsReport, TransactionTime } from '../protocol/request-messages.ts'
 import { answerFeedQuery, isFilteredFeedQuery } from './filtered-feed/answer-feed-query.ts'
+import { dumpIndexes } from './index-dump.ts'
 import { readerTimeLimit } from './read-time.ts'
 import type { OpenSnapshot, ReadServices } from './snapshot-registry.ts'
 
@@ -50,7 +52,7 @@ export class QueryRunner {
     let connection: Connection | undefined
     try {
       this.#limitTime(time)
-      this.#services.running.begin(requestId, owner.database, owner.principal)
+      this.#services.running.begin(requestId, owner.database, owner)
       const fresh = INTEGRITY_CHECK.test(text.sql)
       const snapshot = beginSnapshot(this.#services.versions, pool, { fresh })
       const { index } = snapshot
@@ -59,18 +61,21 @@ export class QueryRunner {
         this.#describe(requestId, index, connection, text)
         return pool.release(connection)
       }
-      const statement = prepareQuery(connection, answerFeedQuery(connection, text))
+      // A restriction precedes the mark of a dump, so its principal may read the whole database.
+      const dump = withoutIndexRows(text.sql)
+      const first = dump === undefined ? answerFeedQuery(connection, text) : { ...text, sql: dump }
+      const statement = prepareQuery(connection, first)
+      const rest = dump === undefined ? undefined : dumpIndexes(connection)
       if (isOfClient(owner)) statement.observeRun()
       const hasTypes = text.columnTypes === true
       const size = { bytes: 0, bytesMax: text.rowsBytesMax || Infinity }
-      const stepped = { requestId, index, owner, statement, hasTypes, size }
+      const stepped = { requestId, index, owner, connection, statement, rest, hasTypes, size }
       const { done, bytes } = this.#stepSlice(stepped)
       if (done) return pool.release(connection)
       credit -= rowChunkCount(bytes)
       this.#keepRunning({
         ...stepped,
         pool,
-        connection,
         credit,
         sliceBytes: bytes,
         sql: text.sql,
@@ -94,9 +99,9 @@ export class QueryRunner {
     text: StatementText,
     owner: RequestOwner,
   ): boolean {
-    if (isFilteredFeedQuery(text)) return false
+    if (isFilteredFeedQuery(text) || withoutIndexRows(text.sql) !== undefined) return false
     const { statements } = this.#services.running
-    statements.beginRequest(owner.database, owner.principal)
+    this.#services.running.beginShort(owner.database, owner)
     statements.beginAttempt()
     const isAnswered = this.#runShort(requestId, pool, text, owner)
     statements.endAttempt(isAnswered)
@@ -213,12 +218,10 @@ export class QueryRunner {
   }
 
   /** Reports the next rows, and returns their encoded size. */
-  #stepSlice({ requestId, index, owner, statement, hasTypes, size }: SteppedQuery): {
-    done: boolean
-    bytes: number
-  } {
+  #stepSlice(query: SteppedQuery): { done: boolean; bytes: number } {
+    const { requestId, index, owner, statement, rest, hasTypes, size } = query
     const { running, limits } = this.#services
-    running.begin(requestId, owner.database, owner.principal)
+    running.begin(requestId, owner.database, owner)
     const batch = stepChunk(statement, limits.sliceRowsMax, size.bytesMax - size.bytes)
     running.end()
     if (!batch) throw rowsTooLarge(size.bytesMax)
@@ -229,8 +232,15 @@ export class QueryRunner {
       const message = "this client's other open queries are holding too many large rows in memory"
       throw limitExceeded('TOO_MANY_REQUESTS', 'unreadBytesPerStreamMax', message)
     }
-    this.#reportRows(requestId, index, statement, batch, hasTypes)
-    return { done: batch.done, bytes }
+    const continues = batch.done && rest !== undefined
+    const rows = continues ? { ...batch, done: false } : batch
+    this.#reportRows(requestId, index, statement, rows, hasTypes)
+    if (continues) {
+      const next = rest.next()
+      query.statement = prepareQuery(query.connection, next.value)
+      if (next.done) query.rest = undefined
+    }
+    return { done: rows.done, bytes }
   }
 
   /**
@@ -328,7 +338,10 @@ interface SteppedQuery {
   /** The log index of the query's snapshot. */
   readonly index: number
   readonly owner: RequestOwner
-  readonly statement: Statement
+  readonly connection: Connection
+  statement: Statement
+  /** The queries whose rows follow those of `statement`. */
+  rest: Iterator<StatementText, StatementText> | undefined
   /** Whether the rows are reported with the declared types of their columns. */
   readonly hasTypes: boolean
   /** The encoded size of the rows so far, and the client's limit for it. */
@@ -337,7 +350,6 @@ interface SteppedQuery {
 
 interface RunningQuery extends SteppedQuery, OpenSnapshot {
   readonly pool: ConnectionSource
-  readonly connection: Connection
   readonly sql: string
   /**
    * The number of chunks that may still be sent. It is negative after a large row, which is sent as

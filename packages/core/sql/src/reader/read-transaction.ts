@@ -82,7 +82,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
 
   step(requestId: number, statement: Statement): void {
     const { report, transactions, scheduler, running, limits } = this.#services
-    running.begin(requestId, this.#owner.database, this.#owner.principal)
+    running.begin(requestId, this.#owner.database, this.#owner)
     try {
       const budget = new ResultBudget(limits.resultBytesMax, statement.rowsBytesMax)
       const raised = this.time && raisedTimeOf(this.#owner, this.time.durationMs)

@@ -86,6 +86,7 @@ export class ReaderService {
     )
     this.#connections = new ConnectionBudget(engine, bytesMax)
     engine.setOnPoll(() => running.isCancelled)
+    engine.setMayReadDeleted(() => running.mayReadDeleted)
     setTimeLimit(readerTimeLimit(limits))
     engine.setMemoryLimit(limits.readerMemoryBytesMax)
     running.statements.observe(engine)
@@ -108,7 +109,7 @@ export class ReaderService {
       case 'begin': {
         const { requestId, owner, store, shared } = command
         this.#withPool(command, (pool) => {
-          this.#services.running.begin(requestId, owner.database, owner.principal)
+          this.#services.running.begin(requestId, owner.database, owner)
           beginReadTransaction(this.#services, command, owner, pool, shared)
         })
         return shared && this.#engine.releaseVersion(store, shared.version)

@@ -394,8 +394,8 @@ function addressesOf({ store, attached }: ReadStores): Pick<ReaderBegin, 'store'
  * Copies only the fields of an owner. The object is usually a whole command, whose statement must
  * not be cloned for the thread.
  */
-function copyOf({ database, principal, stream }: RequestOwner): RequestOwner {
-  return { database, principal, stream }
+function copyOf({ database, principal, isAdmin, stream }: RequestOwner): RequestOwner {
+  return { database, principal, isAdmin, stream }
 }
 
 function transferOf(report: ReaderReport): ArrayBuffer[] {

@@ -117,6 +117,7 @@ export class SqlService {
     })
     this.#running = running
     engine.setOnPoll(() => running.isCancelled)
+    engine.setMayReadDeleted(() => running.mayReadDeleted)
 
     this.#addresses = new PageAddresses(engine, versions, report, storeListener)
     const databases: Databases = new Databases({

@@ -134,7 +134,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
   }
 
   execute(command: ExecuteCommand): void {
-    const { requestId, stream, principal, timeoutMs, capture } = command
+    const { requestId, stream, principal, isAdmin, timeoutMs, capture } = command
     let writes: StatementBatch[]
     try {
       writes = capture
@@ -149,7 +149,16 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     }
     const { clock } = this.services.scheduler
     const expiresAtMs = timeoutMs && this.isBusy ? clock.nowMs() + timeoutMs : undefined
-    this.enqueue({ kind: 'execute', requestId, writes, stream, principal, timeoutMs, expiresAtMs })
+    this.enqueue({
+      kind: 'execute',
+      requestId,
+      writes,
+      stream,
+      principal,
+      isAdmin,
+      timeoutMs,
+      expiresAtMs,
+    })
   }
 
   begin(command: BeginCommand): void {
@@ -487,7 +496,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     }
     if (startsInThread(this, task)) return this.#move(task)
     const startedMs = scheduler.clock.nowMs()
-    running.begin(task.requestId, this.database, task.principal)
+    running.begin(task.requestId, this.database, task)
     if (task.kind !== 'execute') running.protect()
     this.#runTask(task, startedMs)
     running.end()

@@ -136,7 +136,7 @@ export function beginInOrder(
   return () => {
     const task = tasks[at]
     if (!task) return false
-    running.begin(task.requestId + position, database, task.principal)
+    running.begin(task.requestId + position, database, task)
     if (++position === task.writes.length) {
       at++
       position = 0

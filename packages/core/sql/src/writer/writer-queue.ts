@@ -165,6 +165,7 @@ export class WriterQueue {
       writes: [write],
       stream: task.stream,
       principal: task.principal,
+      isAdmin: task.isAdmin,
     }))
     const at = this.#tasks.indexOf(task, this.#head)
     if (at >= 0) this.#tasks.splice(at, 1, ...tasks)

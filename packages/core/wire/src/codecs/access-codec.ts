@@ -8,6 +8,7 @@ import {
   type AccessChange,
   type AccessDelta,
   type Grant,
+  FEED_KEY,
   GRANT_ID,
   GRANT_MASK,
   GRANT_NONCE,
@@ -40,6 +41,8 @@ export function readPrincipalState({
   ...principal
 }: pb.PrincipalState): PrincipalState {
   tableGrants?.forEach(checkPart)
+  if (principal.feedKeys?.some(({ key }) => !FEED_KEY.test(key)))
+    throw malformed('invalid feed key')
   return {
     ...principal,
     grants: principal.grants.map(readGrant),

@@ -2,11 +2,18 @@
 // https://sqlite.org/fileformat2.html#b_tree_pages
 
 import { PAGE_BYTES } from '../limits.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  DamagedFile,
+  type Int64,
+  toCount,
+} from '../virtual-indexes/bytes.ts'
 
 const INDEX_INTERIOR = 2
 const TABLE_INTERIOR = 5
 const INDEX_LEAF = 10
-export const TABLE_LEAF = 13
+const TABLE_LEAF = 13
 
 const FILE_HEADER_BYTES = 100
 /** The payload bytes in an overflow page, after the number of the next page. */
@@ -15,8 +22,11 @@ const TABLE_LOCAL_MAX = PAGE_BYTES - 35
 const INDEX_LOCAL_MAX = Math.floor(((PAGE_BYTES - 12) * 64) / 255) - 23
 const LOCAL_MIN = Math.floor(((PAGE_BYTES - 12) * 32) / 255) - 23
 
-/** Thrown for bytes that violate the file format. */
-export class DamagedFile extends Error {}
+/** SQLite's BTCURSOR_MAX_DEPTH. */
+export const DEPTH_MAX = 20
+
+/** Returns a page, which stays valid until the next call. */
+export type ReadPage = (pgno: number) => Buffer
 
 /** The part of a cell's payload that is stored in overflow pages. */
 export interface Overflow {
@@ -30,38 +40,17 @@ export interface Payload {
   readonly overflow: Overflow | undefined
 }
 
-/** Reads the variable-length integers of the format. Values above 2^53 are rounded. */
-export class VarintReader {
-  readonly #bytes: Uint8Array
-  at: number
-
-  constructor(bytes: Uint8Array, at: number) {
-    this.#bytes = bytes
-    this.at = at
-  }
-
-  next(): number {
-    let value = 0
-    for (let i = 0; i < 8; i++) {
-      const byte = this.#bytes[this.at++] ?? 0
-      value = value * 128 + (byte & 127)
-      if (byte < 128) return value
-    }
-    return value * 256 + (this.#bytes[this.at++] ?? 0)
-  }
-}
-
 /** For the page that is being cleared: where the used range that starts at each offset ends. */
 const rangeEnds = new Uint16Array(PAGE_BYTES)
 
 /** A view of a b-tree page. The constructor and all methods can throw DamagedFile. */
 export class BtreePage {
+  readonly cellCount: number
   readonly #page: Buffer
   readonly #header: number
   readonly #type: number
-  readonly #cellCount: number
   readonly #pointers: number
-  readonly #reader: VarintReader
+  readonly #reader: ByteReader
   /** These describe the cell that `#readCell` has read last. */
   #localStart = 0
   #localEnd = 0
@@ -71,9 +60,9 @@ export class BtreePage {
     this.#page = page
     this.#header = pgno === 1 ? FILE_HEADER_BYTES : 0
     this.#type = page[this.#header]!
-    this.#cellCount = page.readUInt16BE(this.#header + 3)
+    this.cellCount = page.readUInt16BE(this.#header + 3)
     this.#pointers = this.#header + (this.isLeaf ? 8 : 12)
-    this.#reader = new VarintReader(page, 0)
+    this.#reader = new ByteReader(page)
     const isKnown = this.isLeaf || this.#type === TABLE_INTERIOR || this.#type === INDEX_INTERIOR
     if (!isKnown || this.#pointersEnd > PAGE_BYTES) throw new DamagedFile()
   }
@@ -82,21 +71,51 @@ export class BtreePage {
     return this.#type === TABLE_LEAF || this.#type === INDEX_LEAF
   }
 
+  get isTable(): boolean {
+    return this.#type === TABLE_LEAF || this.#type === TABLE_INTERIOR
+  }
+
   children(): number[] {
-    if (this.isLeaf) return []
-    const left = Array.from({ length: this.#cellCount }, (_, i) =>
-      this.#page.readUInt32BE(this.#startOf(i)),
-    )
-    return [...left, this.#page.readUInt32BE(this.#header + 8)]
+    return this.isLeaf ? [] : Array.from({ length: this.cellCount + 1 }, (_, i) => this.childAt(i))
+  }
+
+  /** The child after the last cell is the rightmost one. */
+  childAt(cell: number): number {
+    return this.#page.readUInt32BE(cell < this.cellCount ? this.#startOf(cell) : this.#header + 8)
   }
 
   payloads(): Payload[] {
     if (this.#type === TABLE_INTERIOR) return []
-    return Array.from({ length: this.#cellCount }, (_, i) => {
-      this.#readCell(this.#startOf(i))
-      const local = this.#page.subarray(this.#localStart, this.#localEnd)
-      return { local, overflow: this.#overflow }
-    })
+    return Array.from({ length: this.cellCount }, (_, i) => this.payloadAt(i))
+  }
+
+  payloadAt(cell: number): Payload {
+    this.#readCell(this.#startOf(cell))
+    return {
+      local: this.#page.subarray(this.#localStart, this.#localEnd),
+      overflow: this.#overflow,
+    }
+  }
+
+  /** Returns the key of a cell in a table's page. */
+  rowidAt(cell: number): Int64 {
+    const reader = this.#reader
+    reader.at = this.#startOf(cell) + (this.isLeaf ? 0 : 4)
+    if (this.isLeaf) reader.varint()
+    return reader.varint()
+  }
+
+  /**
+   * Lowers the key of a cell in a table's interior page. The cell keeps its size, so a negative key
+   * may become 0 instead.
+   */
+  lowerRowid(cell: number, rowid: Int64): void {
+    if (rowid >= this.rowidAt(cell)) return
+    const start = this.#startOf(cell) + 4
+    const size = this.#reader.at - start
+    const writer = new ByteWriter()
+    writer.varint(rowid < 0 && size < 9 ? 0 : rowid, size)
+    this.#page.set(writer.take(), start)
   }
 
   /**
@@ -107,8 +126,8 @@ export class BtreePage {
     const page = this.#page
     const overflows: Overflow[] = []
     rangeEnds.fill(0)
-    let rangeCount = this.#cellCount
-    for (let i = 0; i < this.#cellCount; i++) {
+    let rangeCount = this.cellCount
+    for (let i = 0; i < this.cellCount; i++) {
       const start = this.#startOf(i)
       rangeEnds[start] = this.#readCell(start)
       if (this.#overflow) overflows.push(this.#overflow)
@@ -136,7 +155,7 @@ export class BtreePage {
   }
 
   get #pointersEnd(): number {
-    return this.#pointers + 2 * this.#cellCount
+    return this.#pointers + 2 * this.cellCount
   }
 
   #startOf(cell: number): number {
@@ -150,10 +169,9 @@ export class BtreePage {
   #readCell(start: number): number {
     const reader = this.#reader
     reader.at = this.isLeaf ? start : start + 4
-    const bytes = this.#type === TABLE_INTERIOR ? 0 : reader.next()
-    const hasRowid = this.#type === TABLE_LEAF || this.#type === TABLE_INTERIOR
-    if (hasRowid) reader.next()
-    const local = localBytes(bytes, hasRowid ? TABLE_LOCAL_MAX : INDEX_LOCAL_MAX)
+    const bytes = this.#type === TABLE_INTERIOR ? 0 : toCount(reader.varint())
+    if (this.isTable) reader.varint()
+    const local = localBytes(bytes, this.isTable)
     this.#localStart = reader.at
     this.#localEnd = reader.at + local
     const end = this.#localEnd + (local < bytes ? 4 : 0)
@@ -166,7 +184,14 @@ export class BtreePage {
   }
 }
 
-function localBytes(payloadBytes: number, localMax: number): number {
+export function pageType(isTable: boolean, isLeaf: boolean): number {
+  if (isLeaf) return isTable ? TABLE_LEAF : INDEX_LEAF
+  return isTable ? TABLE_INTERIOR : INDEX_INTERIOR
+}
+
+/** Returns how much of a payload is stored in its cell. */
+export function localBytes(payloadBytes: number, isTable: boolean): number {
+  const localMax = isTable ? TABLE_LOCAL_MAX : INDEX_LOCAL_MAX
   if (payloadBytes <= localMax) return payloadBytes
   const surplus = LOCAL_MIN + ((payloadBytes - LOCAL_MIN) % OVERFLOW_BYTES)
   return surplus <= localMax ? surplus : LOCAL_MIN

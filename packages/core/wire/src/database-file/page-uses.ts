@@ -1,14 +1,15 @@
 // Finds out what each page of an SQLite file is used for. https://sqlite.org/fileformat2.html
 
 import { PAGE_BYTES } from '../limits.ts'
-import { CHANGES_TABLE } from '../sql/change-format.ts'
+import { CAPTURE_STATE_TABLE, CHANGES_TABLE } from '../sql/change-format.ts'
+import { DamagedFile } from '../virtual-indexes/bytes.ts'
+import { BtreePage, DEPTH_MAX, type Overflow, OVERFLOW_BYTES, type ReadPage } from './btree-page.ts'
 import {
-  BtreePage,
-  DamagedFile,
-  type Overflow,
-  OVERFLOW_BYTES,
-  VarintReader,
-} from './btree-page.ts'
+  findStoredIndexes,
+  type SchemaEntry,
+  type StoredIndex,
+  toSchemaEntry,
+} from './stored-indexes.ts'
 
 /** The uses of a page. Any other use is the number of its leading bytes that are needed. */
 export const PageUse = {
@@ -16,29 +17,32 @@ export const PageUse = {
   btree: 0xffff,
   pointerMap: 0xfffe,
   free: 0xfffd,
-  /** The root of a table whose rows are left out. */
+  /** The root of a table whose rows are left out or rewritten. */
   emptiedRoot: 0xfffc,
   /** Any other page of such a table. */
   emptied: 0xfffb,
 } as const
 
-/** Returns a page, which stays valid until the next call. */
-export type ReadPage = (pgno: number) => Buffer
-
 /** Work that pauses after each page that it reads. */
 type Steps<T = void> = Generator<undefined, T, undefined>
 
-/** These tables hold copies of the rows of other tables, and keep them after a DELETE. */
-const EMPTIED_TABLES: ReadonlySet<string> = new Set([CHANGES_TABLE, 'sqlite_stat4'])
+/**
+ * These tables hold copies of the rows of other tables, and keep them after a DELETE. A stored cursor
+ * of the change feed can contain a key.
+ */
+const EMPTIED_TABLES: ReadonlySet<string> = new Set([
+  CHANGES_TABLE,
+  CAPTURE_STATE_TABLE,
+  'sqlite_stat2',
+  'sqlite_stat3',
+  'sqlite_stat4',
+])
 
 export const FIRST_TRUNK_OFFSET = 32
 const LARGEST_ROOT_OFFSET = 52
 export const POINTER_MAP_ENTRIES: number = Math.floor(PAGE_BYTES / 5)
-const LOCK_PGNO = 2 ** 30 / PAGE_BYTES + 1
+export const LOCK_PGNO: number = 2 ** 30 / PAGE_BYTES + 1
 const TRUNK_LEAVES_MAX = PAGE_BYTES / 4 - 2
-/** SQLite's BTCURSOR_MAX_DEPTH. */
-const DEPTH_MAX = 20
-const INTEGER_BYTES: readonly number[] = [0, 1, 2, 3, 4]
 
 /**
  * `survey` finds all uses except overflow pages, and reads few leaves. Overflow pages become known
@@ -47,11 +51,17 @@ const INTEGER_BYTES: readonly number[] = [0, 1, 2, 3, 4]
 export class PageUses {
   /** The pages with the use `emptied`. */
   readonly emptied: number[] = []
+  /** The virtual indexes whose tables have the uses `emptiedRoot` and `emptied`. */
+  indexes: readonly StoredIndex[] = []
+  hasPointerMaps = false
+  /** Marks the pages of those indexes. */
+  readonly #isOfIndex: Uint8Array
   readonly #uses: Uint16Array
   readonly #read: ReadPage
 
   constructor(pageCount: number, read: ReadPage) {
     this.#uses = new Uint16Array(pageCount + 1)
+    this.#isOfIndex = new Uint8Array(pageCount + 1)
     this.#read = read
   }
 
@@ -59,15 +69,34 @@ export class PageUses {
     return this.#uses[pgno] ?? PageUse.unknown
   }
 
-  *survey(): Steps {
+  isOfIndex(pgno: number): boolean {
+    return this.#isOfIndex[pgno] === 1
+  }
+
+  /** Also applies to pages after the last one. */
+  isPointerMap(pgno: number): boolean {
+    const isRegular = (it: number): boolean => (it - 2) % (POINTER_MAP_ENTRIES + 1) === 0
+    if (!this.hasPointerMaps || pgno === LOCK_PGNO) return false
+    return isRegular(pgno) || (pgno === LOCK_PGNO + 1 && isRegular(LOCK_PGNO))
+  }
+
+  /** @param keptRoots an index that has one of these roots counts as ordinary tables */
+  *survey(keptRoots: ReadonlySet<number>): Steps {
     const header = this.#read(1)
     const firstTrunk = header.readUInt32BE(FIRST_TRUNK_OFFSET)
-    if (header.readUInt32BE(LARGEST_ROOT_OFFSET) !== 0) this.#addPointerMaps()
+    this.hasPointerMaps = header.readUInt32BE(LARGEST_ROOT_OFFSET) !== 0
+    if (this.hasPointerMaps) this.#addPointerMaps()
     if (LOCK_PGNO < this.#uses.length) this.#add(LOCK_PGNO, PageUse.free)
     yield* this.#addFreelist(firstTrunk)
-    for (const { name, root } of yield* this.#readSchema()) {
+    const schema = yield* this.#readSchema()
+    this.indexes = findStoredIndexes(schema).filter(
+      ({ roots }) => !roots.values().some((root) => keptRoots.has(root)),
+    )
+    const indexRoots = new Set(this.indexes.flatMap(({ roots }) => [...roots.values()]))
+    for (const { name, root } of schema) {
       if (root === 0) continue
-      if (EMPTIED_TABLES.has(name)) yield* this.#addEmptied(root)
+      const isOfIndex = indexRoots.has(root)
+      if (isOfIndex || EMPTIED_TABLES.has(name)) yield* this.#addEmptied(root, isOfIndex)
       else yield* this.#addTree(root, 0)
     }
   }
@@ -114,10 +143,11 @@ export class PageUses {
     return children.length === 0
   }
 
-  *#addEmptied(root: number): Steps {
+  *#addEmptied(root: number, isOfIndex: boolean): Steps {
     const add = (pgno: number): void => {
       this.#add(pgno, pgno === root ? PageUse.emptiedRoot : PageUse.emptied)
       if (pgno !== root) this.emptied.push(pgno)
+      if (isOfIndex) this.#isOfIndex[pgno] = 1
     }
     const pending = [root]
     for (const pgno of pending) {
@@ -164,29 +194,4 @@ export class PageUses {
     if (pgno === 0 || pgno >= this.#uses.length) throw new DamagedFile()
     return this.#read(pgno)
   }
-}
-
-interface SchemaEntry {
-  readonly name: string
-  /** 0 for views, triggers and virtual tables. */
-  readonly root: number
-}
-
-/** Decodes a row of sqlite_schema, which starts with `type`, `name`, `tbl_name` and `rootpage`. */
-function toSchemaEntry(record: Buffer): SchemaEntry {
-  const header = new VarintReader(record, 0)
-  const nextTextBytes = (): number => {
-    const serialType = header.next()
-    if (serialType < 12) throw new DamagedFile()
-    return Math.floor((serialType - 12) / 2)
-  }
-  const nameStart = header.next() + nextTextBytes()
-  const nameEnd = nameStart + nextTextBytes()
-  const rootStart = nameEnd + nextTextBytes()
-  const rootType = header.next()
-  // The serial type 8 is the integer 0.
-  const rootBytes = rootType === 8 ? 0 : INTEGER_BYTES[rootType]
-  if (rootBytes === undefined || rootStart + rootBytes > record.length) throw new DamagedFile()
-  const root = rootBytes === 0 ? 0 : record.readUIntBE(rootStart, rootBytes)
-  return { name: record.toString('utf8', nameStart, nameEnd), root }
 }

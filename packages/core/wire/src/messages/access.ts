@@ -60,6 +60,8 @@ export function coversFutureColumns({ scope }: Pick<TableGrant, 'scope'>): boole
 export const GRANT_ID: RegExp = /^[0-9a-f]{12}$/
 export const GRANT_MASK: RegExp = /^[0-9a-f]{1,32}$/
 export const GRANT_NONCE: RegExp = /^[0-9a-f]{16}$/
+/** The form of a `FeedKey`'s `key`, which also becomes part of SQL text. */
+export const FEED_KEY: RegExp = /^[0-9a-f]{32}$/
 
 export interface PrincipalState extends pb.PrincipalState {
   readonly grants: readonly Grant[]

@@ -1,10 +1,17 @@
+import { foldName, unquoteName } from '../browser/quoting.ts'
 import { type SqlToken, tokenAt } from '../browser/tokenizer.ts'
+import { SQL_KEYWORDS } from './sql-keywords.ts'
 
 export interface NormalizeOptions {
   /** A longer result is cut, and ends with an ellipsis. Default: no limit. */
   readonly lengthMax?: number
   /** The message of the error with which the text has failed. */
   readonly error?: string | undefined
+  /**
+   * Set for a text that may not have compiled, in which a value can look like a name. Only keywords
+   * and the names that this function accepts are kept. It gets them in lower case.
+   */
+  readonly isKnownName?: ((name: string) => boolean) | undefined
   /** Set if the text is only the beginning of a statement, and so may end within a string. */
   readonly isPartial?: boolean
 }
@@ -15,7 +22,8 @@ const NEXT_ROW = /[\t-\r ]*,[\t-\r ]*\(/y
 const END_OF_PARAMETER = /[\t-\r )]|$/g
 const FOLLOWS_NAME = /[\t-\r ]*[.=<>!(]/y
 const SYNTAX_ERROR = /syntax error|unrecognized token|incomplete input/
-const QUOTED_STRING_ERROR = 'no such column: "'
+/** Operators, punctuation, numbered parameters, and the mark of an earlier normalization. */
+const SYNTAX = /^(?:[-+*/%<>=!~&|,;.…]|==|\?\d{0,3})$/
 const QUOTED_STRING_MARK = '/*legacy quotes*/'
 
 const words = (list: string): ReadonlySet<string> => new Set(list.split(' '))
@@ -45,7 +53,7 @@ export class SqlNormalizer {
   #wasBlank = false
   #isInParameter = false
   #isMalformed: boolean
-  #mayQuoteStrings: boolean
+  #mayQuoteStrings = false
   /** The index in `#parts` of the first literal after the last semicolon, or -1. */
   #firstLiteral = -1
 
@@ -54,7 +62,6 @@ export class SqlNormalizer {
     this.#sql = sql
     this.#options = options
     this.#isMalformed = SYNTAX_ERROR.test(error)
-    this.#mayQuoteStrings = error.includes(QUOTED_STRING_ERROR)
   }
 
   /** Reads up to `count` tokens. Returns the result once the whole text has been read. */
@@ -81,12 +88,14 @@ export class SqlNormalizer {
       this.#addLiteral()
     } else if (kind === 'word') {
       this.#isInParameter = wasInParameter
-      this.#addWord(text)
+      if (this.#isUnknown(token)) this.#addUnknown()
+      else this.#addWord(text)
     } else if (this.#isValue(token)) {
       this.#isInParameter = wasInParameter && !text.endsWith("'")
       this.#addLiteral()
     } else if (text === '(') this.#open(wasInParameter)
     else if (text === ')') this.#close()
+    else if (this.#isUnknown(token)) this.#addUnknown()
     else if (text !== '-' || !this.#isSign()) {
       this.#add(text)
       if (text === ';' && /\S/.test(this.#sql.slice(this.#at))) this.#firstLiteral = -1
@@ -98,6 +107,18 @@ export class SqlNormalizer {
     if (!this.#mayQuoteStrings || text[0] !== '"') return false
     FOLLOWS_NAME.lastIndex = this.#at
     return !this.#expectsName() && this.#previous !== 'as' && !FOLLOWS_NAME.test(this.#sql)
+  }
+
+  #isUnknown({ kind, text }: SqlToken): boolean {
+    const { isKnownName } = this.#options
+    if (!isKnownName || SYNTAX.test(text)) return false
+    const name = foldName(/^[:@$]/.test(text) ? text.slice(1) : unquoteName(text))
+    return !(kind === 'word' && SQL_KEYWORDS.has(name)) && !isKnownName(name)
+  }
+
+  /** Adjacent tokens become one `?`, because they may be the pieces of one value. */
+  #addUnknown(): void {
+    if (this.#wasBlank || this.#previous !== '?') this.#add('?')
   }
 
   #expectsName(): boolean {

@@ -1,5 +1,5 @@
-// The queries with which consumers read the change feed. A principal with only table grants may not
-// read the feed's tables, so the node recognizes these exact texts, and returns filtered rows.
+// The queries with which consumers read the change feed. Only the role `admin` may read the feed's
+// table, so the node recognizes these exact texts, and returns what a principal may see.
 
 import { CAPTURE_STATE_TABLE, CHANGES_TABLE, type StoredTable } from './change-format.ts'
 import type { Omission } from './table-projection.ts'
@@ -27,6 +27,26 @@ export const FEED_PAGE_SQL: string = `${FEED_HEAD_SQL} union all select * from (
 
 /** Selects a `FilteredFeed` as JSON, or NULL for a principal that may read the whole database. */
 export const FEED_FILTER_SQL = 'select null as feed_filter'
+
+/** Selects the newest row's position, and how much the feed holds. */
+export const FEED_EXTENT_SQL: string = `select new.history, new.number, new.tag, old.time as oldestTimeMs, new.number - old.number + 1 as batches,
+      new.bytes_before + length(new.rows) - old.bytes_before as bytes
+    from ${TABLE} old, ${TABLE} new
+    where old.number = (select min(number) from ${TABLE}) and new.number = (select max(number) from ${TABLE})`
+
+export const FEED_QUERIES: readonly string[] = [
+  FEED_STATE_SQL,
+  FEED_HEAD_SQL,
+  FEED_PAGE_SQL,
+  FEED_FILTER_SQL,
+  FEED_EXTENT_SQL,
+]
+
+/**
+ * Stored tags are below this number, and those that are hashed with a principal's key are not. The
+ * latter allow reading only the rows after their own.
+ */
+export const KEYED_TAGS_MIN: number = 2 ** 52 + 2 ** 51
 
 /** What the change feed delivers to a principal with table grants. */
 export interface FilteredFeed {

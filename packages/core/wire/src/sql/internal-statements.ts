@@ -1,7 +1,7 @@
 // Statements that the driver and the change feed send by themselves. They are recognized by their
 // exact texts, because any client could put a marker on a statement of its own.
 
-import { FEED_FILTER_SQL, FEED_HEAD_SQL, FEED_PAGE_SQL, FEED_STATE_SQL } from './feed-queries.ts'
+import { FEED_QUERIES } from './feed-queries.ts'
 import { CATALOG_SQL, READABLE_COLUMNS_SQL } from './table-grants.ts'
 
 /**
@@ -66,6 +66,9 @@ export const TABLE_COLUMNS_SQL = `SELECT name, type, "notnull" AS required, hidd
 /** Returns a row if a table has a foreign key to itself. */
 export const SELF_REFERENCES_SQL = `SELECT 1 FROM temp.pragma_foreign_key_list(?1, 'main') WHERE "table" = ?1 COLLATE NOCASE`
 
+export const EXTENT_ANSWER_SQL =
+  'SELECT ? AS history, ? AS number, ? AS tag, ? AS oldestTimeMs, ? AS batches, ? AS bytes'
+
 const INTERNAL: ReadonlySet<string> = new Set([
   // It is compiled as a part of a script.
   `${READ_COUNTERS}\n;`,
@@ -78,10 +81,8 @@ const INTERNAL: ReadonlySet<string> = new Set([
   TABLE_COLUMNS_SQL,
   SELF_REFERENCES_SQL,
   FILTER_ANSWER_SQL,
-  FEED_FILTER_SQL,
-  FEED_HEAD_SQL,
-  FEED_PAGE_SQL,
-  FEED_STATE_SQL,
+  EXTENT_ANSWER_SQL,
+  ...FEED_QUERIES,
   CATALOG_SQL,
   READABLE_COLUMNS_SQL,
 ])

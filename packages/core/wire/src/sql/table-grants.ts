@@ -139,7 +139,7 @@ export interface SchemaGrants {
   readonly revocations?: readonly Revocation[] | undefined
 }
 
-const RESTRICTION_START = '/*quorumlite:grants'
+export const RESTRICTION_START = '/*quorumlite:grants'
 
 const GRANT_LETTERS = {
   columns: { read: 'r', write: 'w' },

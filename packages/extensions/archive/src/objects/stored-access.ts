@@ -7,6 +7,7 @@ import {
   type AccessDelta,
   ALL_DATABASES,
   type Grant,
+  FEED_KEY,
   GRANT_ID,
   GRANT_MASK,
   GRANT_NONCE,
@@ -68,6 +69,12 @@ export const PRINCIPAL: Schema<PrincipalState> = v.object({
   name: NAME,
   grants: ROLES,
   limitedGrants: v.optional(ROLES),
+  feedKeys: v.optional(
+    list(
+      v.object({ database: v.union([NAME, v.literal(ALL_DATABASES)]), key: text(FEED_KEY) }),
+      ACCESS_RECORDS_MAX,
+    ),
+  ),
   revocations: v.optional(list(v.object(TABLE_RULE_FIELDS), ACCESS_RECORDS_MAX)),
   tableGrants: v.optional(
     list(

@@ -10,6 +10,7 @@ import {
   PAGE_RECORD,
   applyPageRecord,
   forEachPageRecord,
+  type ScrubPlan,
   scrubPages,
   throwIfAborted,
 } from '@quorumlite/wire'
@@ -167,12 +168,27 @@ export class PageFile implements Disposable {
       return stored
     }
     let [pgno, steps] = [0, 0]
-    for (const page of scrubPages(this.#pageCount, readPage)) {
-      if (page && !readPage(++pgno).equals(page)) this.#writeAt(pgno, page)
-      if (++steps % BATCH_PAGES !== 0) continue
-      await setImmediate()
-      throwIfAborted(signal)
+    const pause = (): Promise<void> | undefined =>
+      ++steps % BATCH_PAGES === 0 ? setImmediate().then(() => throwIfAborted(signal)) : undefined
+    let plan!: ScrubPlan
+    // A page that is read again is replaced last. Until then, its new content is after the file's end.
+    const deferred: number[] = []
+    for (const page of scrubPages(this.#pageCount, readPage, (it) => (plan = it))) {
+      if (page && plan.isReadAgain(++pgno))
+        this.#writeAt(plan.pageCount + deferred.push(pgno), page)
+      else if (page && (pgno > this.#pageCount || !readPage(pgno).equals(page))) {
+        this.#writeAt(pgno, page)
+        storedPgno = 0
+      }
+      const paused = pause()
+      if (paused) await paused
     }
+    for (const [i, target] of deferred.entries()) {
+      this.#writeAt(target, readPage(plan.pageCount + 1 + i))
+      await pause()
+    }
+    this.#pageCount = plan.pageCount
+    ftruncateSync(this.#fd, this.#pageCount * PAGE_BYTES)
   }
 
   /**

@@ -35,7 +35,7 @@ function replace<T>(items: Map<string, T>, keys: readonly string[], next: Map<st
 }
 
 function without(principal: PrincipalState, name: string): PrincipalState {
-  const { grants, limitedGrants, tableGrants, revocations } = principal
+  const { grants, limitedGrants, tableGrants, revocations, feedKeys } = principal
   const isKept = ({ database }: { readonly database: string }): boolean => database !== name
   return {
     ...principal,
@@ -43,5 +43,6 @@ function without(principal: PrincipalState, name: string): PrincipalState {
     ...(limitedGrants && { limitedGrants: limitedGrants.filter(isKept) }),
     ...(tableGrants && { tableGrants: tableGrants.filter(isKept) }),
     ...(revocations && { revocations: revocations.filter(isKept) }),
+    ...(feedKeys && { feedKeys: feedKeys.filter(isKept) }),
   }
 }

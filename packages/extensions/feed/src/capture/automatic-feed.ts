@@ -1,4 +1,4 @@
-// Lets features that need the change feed enable it. The feed shows deleted rows to every reader,
+// Lets features that need the change feed enable it. The feed shows deleted rows to its readers,
 // so offline sync has it capture only the tables that it needs. Such an *automatic* feed is marked,
 // so that features which expect the application's choice of tables do not mistake it for that.
 //

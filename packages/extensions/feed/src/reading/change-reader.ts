@@ -154,6 +154,11 @@ export class ChangeReader implements Disposable {
     if (first) return { batch: first, feedPosition: this.#feedPosition, isRepeatable: false }
     const { repeatableOnly = false } = limits
     for (;;) {
+      // After a grant, the node repeats the cursor's row with the tag that copied rows are checked by.
+      const isRepeated =
+        this.#rows[0]?.number === this.#feedPosition.number &&
+        this.#feedPosition.offset === undefined
+      if (isRepeated) return this.#takeRow(limits)
       if (!this.#ranges && !repeatableOnly && !isComplete(this.#progress)) await this.#readRanges()
       const head = this.#ranges?.head
       if (
@@ -240,6 +245,7 @@ export class ChangeReader implements Disposable {
       number: row.number,
       tag: row.tag,
       offset: isWhole ? undefined : offset,
+      previousTag: isWhole ? undefined : row.previousTag,
     }
     if (isWhole) {
       this.#rows.shift()

@@ -21,6 +21,8 @@ export interface FeedPosition {
   readonly tag: number
   /** How many of the row's changes lie before this position. Undefined if all do. */
   readonly offset?: number | undefined
+  /** Set with `offset` if the tag is keyed, because only that of the row before lets a node send it. */
+  readonly previousTag?: number | undefined
 }
 
 export interface CursorParts {
@@ -37,11 +39,16 @@ type EncodedProgress = [
 ]
 
 const PARTIAL_CHARS_MAX = 1024
-const CURSOR = /^([\da-f]{1,14})-(\d{1,15})-([\da-f]{1,14})(?:-(\d{1,9}))?(?:_([\w-]+))?$/
+const CURSOR =
+  /^([\da-f]{1,14})-(\d{1,15})-([\da-f]{1,14})(?:-(\d{1,9})(?:-([\da-f]{1,14}))?)?(?:_([\w-]+))?$/
 
-export function encodeFeedPosition({ history, number, tag, offset }: FeedPosition): string {
+export function encodeFeedPosition(position: FeedPosition): string {
+  const { history, number, tag, offset, previousTag } = position
   const row = `${history.toString(16)}-${number}-${tag.toString(16)}`
-  return offset === undefined ? row : `${row}-${offset}`
+  if (offset === undefined) return row
+  return previousTag === undefined
+    ? `${row}-${offset}`
+    : `${row}-${offset}-${previousTag.toString(16)}`
 }
 
 export function encodeCursor({ feedPosition, progress }: CursorParts): Cursor {
@@ -59,12 +66,13 @@ export function encodeCursor({ feedPosition, progress }: CursorParts): Cursor {
 export function decodeCursor(cursor: Cursor): CursorParts {
   let cause: unknown
   try {
-    const [, history, number, tag, offset, progress] = CURSOR.exec(cursor)!
+    const [, history, number, tag, offset, previousTag, progress] = CURSOR.exec(cursor)!
     const feedPosition = {
       history: Number(`0x${history}`),
       number: Number(number),
       tag: Number(`0x${tag}`),
       offset: offset === undefined ? undefined : Number(offset),
+      ...(previousTag && { previousTag: Number(`0x${previousTag}`) }),
     }
     const parts = { feedPosition, progress: progress ? decodeProgress(progress) : COMPLETE }
     // Decoding coerces each field to its type, so the cursor is valid only if encoding it again

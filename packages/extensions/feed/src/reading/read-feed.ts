@@ -3,8 +3,10 @@
 import type { Database, Transaction } from '@quorumlite/client'
 import {
   CHANGES_TABLE,
+  FEED_EXTENT_SQL,
   FEED_HEAD_SQL,
   FEED_PAGE_SQL,
+  KEYED_TAGS_MIN,
   type LogPosition,
   QuorumliteError,
 } from '@quorumlite/wire'
@@ -19,6 +21,8 @@ export interface FeedHead extends FeedPosition {
 }
 
 export interface FeedRow extends FeedHead {
+  /** Set if the row's tag is keyed. */
+  readonly previousTag: number | undefined
   readonly last: boolean
   readonly data: Uint8Array
 }
@@ -71,7 +75,7 @@ export async function readFeedPage(
   const next = feedPosition.offset === undefined ? feedPosition.number + 1 : feedPosition.number
   const result = await orNotEnabled(
     db,
-    db.query<StoredRow>(FEED_PAGE_SQL, [next, feedPosition.tag], {
+    db.query<StoredRow>(FEED_PAGE_SQL, [next, feedPosition.previousTag ?? feedPosition.tag], {
       ...options,
       integers: 'number',
     }),
@@ -91,6 +95,7 @@ export async function readFeedPage(
   if (tag !== feedPosition.tag) throw diverged(db, 'a commit that is not in the feed')
   const rows = stored.map((row) => ({
     ...toHead(row, result.position),
+    previousTag: row.tag >= KEYED_TAGS_MIN ? row.previous_tag : undefined,
     last: row.last === 1,
     data: row.rows!,
   }))
@@ -108,13 +113,9 @@ export interface FeedExtent {
 
 /** @throws QuorumliteError CHANGES_NOT_ENABLED */
 export async function readFeedExtent(db: Database): Promise<FeedExtent> {
-  const sql = `select new.history, new.number, new.tag, old.time as oldestTimeMs, new.number - old.number + 1 as batches,
-      new.bytes_before + length(new.rows) - old.bytes_before as bytes
-    from main.${CHANGES_TABLE} old, main.${CHANGES_TABLE} new
-    where old.number = (select min(number) from main.${CHANGES_TABLE}) and new.number = (select max(number) from main.${CHANGES_TABLE})`
   const [row] = await orNotEnabled(
     db,
-    db.query<FeedPosition & FeedExtent>(sql, [], { integers: 'number' }),
+    db.query<FeedPosition & FeedExtent>(FEED_EXTENT_SQL, [], { integers: 'number' }),
   )
   const { oldestTimeMs, batches, bytes } = row!
   return { cursor: encodeFeedPosition(row!), oldestTimeMs, batches, bytes }

@@ -1,7 +1,15 @@
 // libSQL's `/dump`: a database as SQL text, in the form of `sqlite3 .dump`. The rows of all tables
 // come from one streamed query, so they belong to one snapshot, and may have any total size.
 
-import { QuorumliteError, quoteName, quoteText, storedDefinition } from '@quorumlite/wire'
+import {
+  foldName,
+  QuorumliteError,
+  quoteName,
+  quoteText,
+  storedDefinition,
+  virtualIndexOf,
+  withIndexRows,
+} from '@quorumlite/wire'
 import type { Exchange, Steps } from '../exchange/exchange.ts'
 import { HttpError } from '../exchange/http-error.ts'
 import { checkQuery, isSet } from '../routing/check-query.ts'
@@ -81,6 +89,14 @@ function* plan(
   let virtualTables = ''
   const queries = [SCHEMA_TEXT]
   const lastQueries: string[] = []
+  const indexQueries: string[] = []
+  const indexTables = new Set<string>()
+  for (const [type, name, sql, columnsJson] of schema) {
+    if (type !== 'table' || columnsJson !== '[]') continue
+    yield
+    for (const suffix of virtualIndexOf(sql)?.suffixes ?? [])
+      indexTables.add(foldName(`${name}_${suffix}`))
+  }
   for (const [type, name, sql, columnsJson, hasRowid] of schema) {
     yield
     const columns = JSON.parse(columnsJson) as [string, number][]
@@ -98,13 +114,17 @@ function* plan(
       virtualTables += `INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql) VALUES('table',${quoteText(name)},${quoteText(name)},0,${quoteText(sql)});\n`
     else if (!name.startsWith('sqlite_')) {
       before += terminated(name, sql)
-      queries.push(insertsOf(name, columns, keepsRowids && Boolean(hasRowid)))
+      const list = indexTables.has(foldName(name)) ? indexQueries : queries
+      list.push(insertsOf(name, columns, keepsRowids && Boolean(hasRowid)))
     }
   }
   if (virtualTables)
     after = `PRAGMA writable_schema=ON;\n${virtualTables}${after}PRAGMA writable_schema=OFF;\n`
-  const query = nest([...queries, ...lastQueries], ' union all ', (it) => `select * from (${it})`)
-  return { before, query, after }
+  const wrap = (it: string): string => `select * from (${it})`
+  const query = nest([...queries, ...lastQueries], ' union all ', wrap)
+  if (indexQueries.length === 0) return { before, query, after }
+  const indexes = wrap(nest(indexQueries, ' union all ', wrap))
+  return { before, query: withIndexRows(query, indexes), after }
 }
 
 /** Returns a query for the INSERT statements of a table. They are blobs, to keep invalid UTF-8. */

@@ -48,7 +48,7 @@ const YIELD_MS_MAX = 60_000
 const VISITS_PER_TICK = 50
 const TRIMS_MAX = 64
 /** The schema and the two tables of a feed each have a page. */
-const FEED_PAGES_MIN = 3
+export const FEED_PAGES_MIN = 3
 
 /**
  * Deletes the rows of change feeds that are older than their `keepMs`, on the leader, whether or

@@ -22,6 +22,7 @@ import {
   JOIN_PRINCIPAL,
   quoteName,
 } from '@quorumlite/wire'
+import { withFeedKeys } from './feed-keys.ts'
 import { includesGrants, withItems, withoutBits } from './table-grant-list.ts'
 import { afterGrant, afterRevocation, type TableRules } from './table-rules.ts'
 
@@ -45,6 +46,8 @@ export interface Principal {
    * empty, and every role of the principal on such a database accepts revocations.
    */
   readonly revocations: ReadonlyMap<string, readonly Revocation[]>
+  /** The secrets for its cursors of the change feed, by the same names as `grants`. */
+  readonly feedKeys: ReadonlyMap<string, string>
   /** Whether each of its statements produces an audit event. */
   readonly audit: boolean
 }
@@ -57,6 +60,7 @@ export function newPrincipal(id: number, name: string): Principal {
     grants: new Map(),
     tableGrants: new Map(),
     revocations: new Map(),
+    feedKeys: new Map(),
     audit: false,
   }
 }
@@ -140,6 +144,20 @@ export class AccessTable {
 
   /** Applies the change of the entry at `index`. Returns an error if the change was not made. */
   apply(
+    change: AccessChange,
+    index: number,
+    hasDatabase: (name: string) => boolean,
+    clusterVersion: number,
+  ): QuorumliteError | undefined {
+    const name = 'principal' in change.value ? change.value.principal : ''
+    const before = this.#principals.get(name)
+    const error = this.#applyChange(change, index, hasDatabase, clusterVersion)
+    const after = this.#principals.get(name)
+    if (after && after !== before) this.#put(withFeedKeys(before, after, change))
+    return error
+  }
+
+  #applyChange(
     { kind, value }: AccessChange,
     index: number,
     hasDatabase: (name: string) => boolean,
@@ -353,9 +371,10 @@ export class AccessTable {
   #deleteGrant(principal: Principal, database: string): boolean {
     if (!hasGrant(principal, database)) return false
     const grants = new Map(principal.grants)
-    grants.delete(database)
+    const feedKeys = new Map(principal.feedKeys)
+    for (const each of [grants, feedKeys]) each.delete(database)
     const rules = { ...rulesOf(principal, database), grants: [] }
-    this.#put(withRules({ ...principal, grants }, database, rules))
+    this.#put(withRules({ ...principal, grants, feedKeys }, database, rules))
     return true
   }
 
@@ -416,6 +435,7 @@ export function encodePrincipal({
   grants,
   tableGrants,
   revocations,
+  feedKeys,
   audit,
 }: Principal): PrincipalState {
   const roles = [...grants].map(([database, role]) => ({ database, role }))
@@ -427,6 +447,9 @@ export function encodePrincipal({
     ...(roles.some(isLimited) && { limitedGrants: roles.filter(isLimited) }),
     ...(revocations.size > 0 && { revocations: [...revocations.values()].flat() }),
     ...(tableGrants.size > 0 && { tableGrants: [...tableGrants.values()].flat() }),
+    ...(feedKeys.size > 0 && {
+      feedKeys: [...feedKeys].map(([database, key]) => ({ database, key })),
+    }),
     ...(audit && { audit }),
   }
 }
@@ -436,7 +459,8 @@ function decodePrincipal(state: PrincipalState): Principal {
   const grants = new Map(rolesOf(state).map((it) => [it.database, it.role]))
   const tableGrants = Map.groupBy(state.tableGrants ?? [], (it) => it.database)
   const revocations = Map.groupBy(state.revocations ?? [], (it) => it.database)
-  return { id, name, grants, tableGrants, revocations, audit }
+  const feedKeys = new Map(state.feedKeys?.map((it) => [it.database, it.key]))
+  return { id, name, grants, tableGrants, revocations, feedKeys, audit }
 }
 
 function hasGrant({ grants, tableGrants }: Principal, database: string): boolean {

@@ -19,6 +19,8 @@ export interface WriteOrigin {
    * `Login.hasEnded`.
    */
   readonly hasLoginEnded?: boolean
+  /** Whether the principal has the role `admin` for a database. */
+  isAdminOf(database: string): boolean
   /** Calls `then` when the stream accepts more responses, or is closed. */
   whenDrained(then: () => void): void
 }

@@ -66,6 +66,7 @@ export class WriteRunner {
           },
           stream: operation.origin?.id,
           principal: operation.origin?.principal,
+          isAdmin: operation.origin?.isAdminOf(database),
         }))
       }
       case 'import': {
@@ -76,6 +77,7 @@ export class WriteRunner {
           file,
           stream: operation.origin?.id,
           principal: operation.origin?.principal,
+          isAdmin: operation.origin?.isAdminOf(database),
         }))
       }
       case 'commit':

@@ -12,6 +12,7 @@ import type { Clock } from '@quorumlite/runtime'
 import type { PublishedIndex } from '@quorumlite/sql'
 import { FeedExpiry } from '../feed-expiry/feed-expiry.ts'
 import { notLeader } from '../raft/not-leader.ts'
+import { planCopyTrim } from './copy-trim.ts'
 import type { GatedWrites, PlacementGate } from './fleet.ts'
 import { encodeMetadataOperation } from './metadata-operations.ts'
 import { PendingWrite, type DraftProgress, type Respond } from './pending-writes.ts'
@@ -145,8 +146,9 @@ export class WriteService {
    * outcome it then waits for.
    * @throws QuorumliteError MALFORMED if coalesced writes cannot be decoded
    */
-  submit(request: RequestKey, operation: WriteOperation, respond: Respond): boolean {
+  submit(request: RequestKey, operation: WriteOperation, given: Respond): boolean {
     const { raft, admission, pending } = this.#options
+    const respond = operation.kind === 'execute' ? given : this.#afterCopyTrim(operation, given)
     const write = new PendingWrite(request, operation, [{ respond }])
     if (write.count > 1) return this.#submitCoalesced(write, respond)
     if (pending.respondFromLog(request, respond)) return false
@@ -345,6 +347,24 @@ export class WriteService {
     const request = { session: 0, sequenceNumber: 0, lowWatermark: 0 }
     const operation = { kind: 'createDatabase', name, ifNotExists: true, provisional } as const
     await this.proposeInternal(encodeMetadataOperation(operation, request, this.#options.blank))
+  }
+
+  /** Delays the response to an operation that creates a copy, until the copy's feed is empty. */
+  #afterCopyTrim(operation: WriteOperation, respond: Respond): Respond {
+    const { state } = this.#options
+    const findTrim = planCopyTrim(operation, state.databases)
+    if (!findTrim) return respond
+    return (outcome) => {
+      const trim = outcome.kind === 'recorded' && findTrim(outcome.index)
+      if (!trim) return respond(outcome)
+      const { term, isOpen } = this
+      void this.#trimFeed(trim, term).then(() =>
+        // The driver repeats the request, and the next leader then empties the feed.
+        isOpen && this.term === term
+          ? respond({ ...outcome, index: state.appliedIndex })
+          : respond({ kind: 'failure', error: this.#notLeader() }),
+      )
+    }
   }
 
   /** Trims a change feed without a client's request. Session 0 makes the log record no result. */

@@ -2,6 +2,7 @@ import { isIP } from 'node:net'
 import {
   ALL_DATABASES,
   type AccessRole,
+  type Attachment,
   DIRECTORY_DATABASE,
   includesRole,
   JOIN_PRINCIPAL,
@@ -72,6 +73,16 @@ export function holdsRole({ grants }: Principal, role: AccessRole, database: str
   // A wrong row in the directory of a fleet could give one name to two databases.
   if (database === DIRECTORY_DATABASE) return includesRole(grants.get(ALL_DATABASES), 'admin')
   return includesRole(grants.get(ALL_DATABASES), role) || includesRole(grants.get(database), role)
+}
+
+/** Whether the principal has the role `admin` for every database that a request can name. */
+export function isAdminOf(
+  principal: Principal,
+  database: string,
+  attach?: readonly Attachment[],
+): boolean {
+  if (!hasRole(principal, 'admin', database)) return false
+  return !attach || attach.every((it) => hasRole(principal, 'admin', it.database))
 }
 
 /**

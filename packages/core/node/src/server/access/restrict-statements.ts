@@ -15,7 +15,8 @@ import {
   QuorumliteError,
   type Statement,
 } from '@quorumlite/wire'
-import type { Principal } from '../../replica/state-machine/access-table.ts'
+import type { AccessTable, Principal } from '../../replica/state-machine/access-table.ts'
+import { withFeedAccess } from './feed-access.ts'
 import { hasRole, holdsRole } from './login-identity.ts'
 
 /** The restrictions of all statements of a request may take this many bytes. */
@@ -50,11 +51,19 @@ function roleOnTables(principal: Principal, database: string): 'read' | 'write' 
 }
 
 /** Returns the encoded statement of a query. */
-export function restrictQuery(principal: Principal, request: QueryRequest): Uint8Array {
+export function restrictQuery(
+  principal: Principal,
+  request: QueryRequest,
+  access: AccessTable,
+): Uint8Array {
   const { database, attach, statement } = request
   // No table grant opens the directory. A query of it is an administrator's, or the node's own.
   if (database === DIRECTORY_DATABASE && !attach?.length) return statement
-  return restrictStatement(restrictionOf(principal, 'read', database, attach), statement)
+  const restriction = restrictionOf(principal, 'read', database, attach)
+  return restrictStatement(
+    withFeedAccess({ principal, database, attach, access }, restriction, statement),
+    statement,
+  )
 }
 
 /** Returns `statement` itself if the restriction is empty. */

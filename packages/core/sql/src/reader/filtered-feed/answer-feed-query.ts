@@ -1,30 +1,30 @@
-// Answers the change feed's queries for a principal with table grants.
-//
-// Such a principal never sees the stored tags. It gets a keyed hash of each tag instead, and has to
-// present one to read the rows after it. The key depends on the grants, so the principal can only
-// start from a row that was the newest while it had exactly its current grants.
+// Answers the change feed's queries for a principal that may not read the feed's table. See
+// feed-views.ts for what it gets.
 
-import { createHmac } from 'node:crypto'
 import type { Connection } from '@quorumlite/sqlite'
 import {
   CAPTURE_SETTINGS_NAME,
   CHANGES_TABLE,
   decodeParameters,
   encodeParameters,
+  EXTENT_ANSWER_SQL,
+  FEED_EXTENT_SQL,
   FEED_FILTER_SQL,
   FEED_HEAD_SQL,
   FEED_PAGE_SQL,
   FEED_STATE_SQL,
+  type FeedAccess,
   FILTER_ANSWER_SQL,
   FILTERED_ROWS_SQL,
+  parseFeedQuery,
   QuorumliteError,
   type SqlParameter,
   type Statement as StatementText,
   VALUE_BYTES_MAX,
-  withoutRestriction,
 } from '@quorumlite/wire'
-import { RecordFilter } from './filter-records.ts'
-import { type GrantedFeed, grantedFeedOf } from './granted-feed.ts'
+import { readDeleted } from '../../execution/read-deleted.ts'
+import { currentView, earlierViews, type FeedView } from './feed-views.ts'
+import { RecordFilter, recordsOfAddedTables } from './filter-records.ts'
 
 type StoredRow = [
   history: number,
@@ -36,84 +36,103 @@ type StoredRow = [
   rows: Uint8Array,
 ]
 
-const FEED_QUERIES = [FEED_STATE_SQL, FEED_HEAD_SQL, FEED_PAGE_SQL, FEED_FILTER_SQL]
 const LAST_SQL = `SELECT last FROM main.${CHANGES_TABLE} WHERE number = ?`
+const NOT_ITS_OWN =
+  "the principal's grants, the granted columns or the database's history have changed since it was issued, or it was issued to another principal"
 
 export function isFilteredFeedQuery({ sql, describe }: StatementText): boolean {
-  const query = withoutRestriction(sql)
-  return query !== sql && !describe && FEED_QUERIES.includes(query)
+  return !describe && parseFeedQuery(sql) !== undefined
 }
 
 /**
- * Replaces a restricted principal's feed query with an unrestricted statement that returns only
- * what the principal may see. Any other statement is returned unchanged. The connection must have
- * a snapshot of the committed database.
+ * Replaces a principal's feed query with an unrestricted statement that returns only what the
+ * principal may see. Any other statement is returned unchanged. The connection must have a snapshot of
+ * the committed database.
  *
  * @throws QuorumliteError CURSOR_INVALID, or the same errors as a statement
  */
 export function answerFeedQuery(connection: Connection, text: StatementText): StatementText {
-  if (!isFilteredFeedQuery(text)) return text
-  const query = withoutRestriction(text.sql)
-  const restriction = text.sql.slice(0, -query.length)
+  const parsed = text.describe ? undefined : parseFeedQuery(text.sql)
+  if (!parsed) return text
+  const { query, access } = parsed
   const answer = (sql: string, ...values: SqlParameter[]): StatementText => ({
     ...text,
     sql,
     parameters: encodeParameters(values),
   })
   const [first, second] = decodeParameters(text.parameters.cells)
-  // The settings contain only names from the schema. Stored cursors contain tags, and are denied.
-  if (query === FEED_STATE_SQL)
+  // The settings contain only names from the schema. Stored cursors need a role on the database.
+  if (query === FEED_STATE_SQL) {
+    if (access.scope !== 'tables') return { ...text, sql: query }
     return first === `${CAPTURE_SETTINGS_NAME}*` ? answer(query, CAPTURE_SETTINGS_NAME) : text
+  }
   if (query === FEED_FILTER_SQL) {
-    const { description } = grantedFeedOf(connection, restriction)
-    return answer(FILTER_ANSWER_SQL, JSON.stringify(description))
+    const { granted } = currentView(connection, access)
+    return answer(FILTER_ANSWER_SQL, granted ? JSON.stringify(granted.description) : null)
+  }
+  if (query === FEED_EXTENT_SQL) {
+    if (access.scope === 'tables') return text
+    const [history, number, tag, ...sizes] = readDeleted(connection, query, [])[0] as StoredRow
+    const shown = currentView(connection, access).tagOf(history, number, tag)
+    return answer(EXTENT_ANSWER_SQL, history, number, shown, ...sizes)
   }
   const next =
     query === FEED_PAGE_SQL && Number.isSafeInteger(first) ? (first as number) : undefined
-  const read = connection.cached(next === undefined ? FEED_HEAD_SQL : FEED_PAGE_SQL)
-  const rows = read.all(next === undefined ? [] : [next, 0], { integers: 'mixed' })
+  const rows =
+    next === undefined
+      ? readDeleted(connection, FEED_HEAD_SQL, [])
+      : readDeleted(connection, FEED_PAGE_SQL, [next, 0])
   const [head, ...page] = rows as [StoredRow, ...StoredRow[]]
-  const result = new FilteredPage(grantedFeedOf(connection, restriction), head)
+  const result = new FilteredPage(connection, access, head)
   // The consumer reports expired changes itself.
-  if (next !== undefined && (page.length > 0 || head[1] < next)) {
-    const [wasLast = 0] = connection.cached(LAST_SQL).get([next - 1]) ?? []
-    result.continueFrom(next - 1, second, page, wasLast === 0)
-  }
+  if (next !== undefined && (page.length > 0 || head[1] < next))
+    result.continueFrom(next - 1, second, page)
   return answer(FILTERED_ROWS_SQL, JSON.stringify(result.fields), Buffer.concat(result.pieces))
 }
 
 class FilteredPage {
   readonly fields: number[][] = []
   readonly pieces: Uint8Array[] = []
-  readonly #feed: GrantedFeed
+  readonly #connection: Connection
+  readonly #access: FeedAccess
+  readonly #current: FeedView
   readonly #head: StoredRow
   #bytes = 0
 
-  constructor(feed: GrantedFeed, head: StoredRow) {
-    this.#feed = feed
+  constructor(connection: Connection, access: FeedAccess, head: StoredRow) {
+    this.#connection = connection
+    this.#access = access
+    this.#current = currentView(connection, access)
     this.#head = head
-    this.#add(head, 0, [])
+    this.#add(head, this.#current, 0, [])
   }
 
   /**
    * Adds the rows with delivered changes. Of the others, it adds only those that end a commit which
    * the consumer has begun, and the page's last row, which advances the cursor.
+   *
+   * A cursor of an earlier view gets the rows in that view. The newest row then moves it to the current
+   * view, and is repeated without its changes if the consumer has it already.
    */
-  continueFrom(
-    number: number,
-    given: unknown,
-    page: readonly StoredRow[],
-    isInCommit: boolean,
-  ): void {
-    const stored = page[0] ? page[0][3] : this.#head[2]
-    if (given !== this.#tagOf(number, stored) || (page[0]?.[1] ?? this.#head[1] + 1) !== number + 1)
-      throw invalid(
-        "the principal's grants, the granted columns or the database's history have changed since it was issued",
-      )
-    const filter = new RecordFilter(this.#feed)
+  continueFrom(number: number, given: unknown, page: readonly StoredRow[]): void {
+    const [head, current] = [this.#head, this.#current]
+    const view = this.#viewOf(number, given, page[0])
+    const added = view === current ? [] : recordsOfAddedTables(view.granted, current.granted)
+    if (!added) throw invalid(NOT_ITS_OWN)
+    if (page.length === 0 && view !== current)
+      return this.#add(head, current, given as number, added)
+    const filter = view.granted && new RecordFilter(view.granted)
+    let isInCommit = filter && readDeleted(this.#connection, LAST_SQL, [number])[0]?.[0] !== 1
     let skipped: StoredRow | undefined
+    const add = (row: StoredRow, pieces: Uint8Array[]): void => {
+      const [, lastNumber, lastTag] = this.fields.length > 1 ? this.fields.at(-1)! : []
+      const before = lastNumber === row[1] - 1 ? lastTag! : view.tagOf(row[0], row[1] - 1, row[3])
+      const previous = this.fields.length === 1 && row !== page[0] ? (given as number) : before
+      if (row[1] === head[1]) this.#add(row, current, previous, [...pieces, ...added])
+      else this.#add(row, view, previous, pieces)
+    }
     for (const row of page) {
-      const pieces = filter.filter(row[6])
+      const pieces = filter ? filter.filter(row[6]) : [row[6]]
       const bytes = pieces?.reduce((sum, piece) => sum + piece.length, this.#bytes) ?? 0
       if (!pieces || bytes > VALUE_BYTES_MAX) {
         if (row !== page[0]) break
@@ -122,17 +141,35 @@ class FilteredPage {
         )
       }
       const isLast = row[5] === 1
-      skipped = pieces.length === 0 && !(isInCommit && isLast) ? row : undefined
+      const isEmpty = pieces.length === 0 && !(isInCommit && isLast)
+      // The consumer checks that the first row follows its cursor, and needs that row's own predecessor
+      // to continue within it. So the last skipped row is added before it.
+      if (!isEmpty && skipped && this.fields.length === 1) add(skipped, [])
+      skipped = isEmpty ? row : undefined
       if (skipped) continue
-      this.#add(row, given, pieces)
+      add(row, pieces)
       isInCommit = !isLast
     }
-    if (skipped) this.#add(skipped, given, [])
+    if (skipped) add(skipped, [])
   }
 
-  /** The consumer checks the previous tag only of the page's first row. */
+  /** @throws QuorumliteError CURSOR_INVALID unless `given` is the tag of row `number` in some view */
+  #viewOf(number: number, given: unknown, next: StoredRow | undefined): FeedView {
+    const [history, newest, newestTag] = this.#head
+    if ((next?.[1] ?? newest + 1) !== number + 1) throw invalid(NOT_ITS_OWN)
+    // With stored tags, a cursor within a row has the tag of that row.
+    const matches = (view: FeedView): boolean =>
+      given === view.tagOf(history, number, next?.[3] ?? newestTag) ||
+      (view.isPlain && next !== undefined && given === next[2])
+    if (matches(this.#current)) return this.#current
+    const earlier = earlierViews(this.#connection, this.#access).find(matches)
+    if (!earlier) throw invalid(NOT_ITS_OWN)
+    return earlier
+  }
+
   #add(
     [history, number, tag, , time, last]: StoredRow,
+    view: FeedView,
     previous: number,
     pieces: Uint8Array[],
   ): void {
@@ -141,13 +178,8 @@ class FilteredPage {
       this.pieces.push(piece)
       this.#bytes += piece.length
     }
-    const tags = [this.#tagOf(number, tag), previous]
+    const tags = [view.tagOf(history, number, tag), previous]
     this.fields.push([history, number, ...tags, time, last, start + 1, this.#bytes - start])
-  }
-
-  #tagOf(number: number, stored: number): number {
-    const hmac = createHmac('sha256', this.#feed.key).update(`${this.#head[0]}-${number}-${stored}`)
-    return hmac.digest().readUIntBE(0, 6) + 1
   }
 }
 

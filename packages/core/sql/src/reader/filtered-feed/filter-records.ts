@@ -45,12 +45,8 @@ export class RecordFilter {
   filter(stored: Uint8Array): Uint8Array[] | undefined {
     const bytes = toBuffer(stored)
     const pieces: Uint8Array[] = []
-    const add = (kind: number, number: number, payload: readonly Uint8Array[]): void => {
-      const header = Buffer.allocUnsafe(CHANGE_HEADER_BYTES)
-      header.writeUInt32LE(kind + 8 * payload.reduce((sum, it) => sum + it.length, 0), 0)
-      header.writeUInt32LE(number, 4)
-      pieces.push(header, ...payload)
-    }
+    const add = (kind: number, number: number, payload: readonly Uint8Array[]): void =>
+      void pieces.push(...toRecord(kind, number, payload))
     const tables = new Map<number, TableFilter & { isDescribed?: true }>()
     for (let at = 0; at < bytes.length;) {
       const [word, number] = [bytes.readUInt32LE(at), bytes.readUInt32LE(at + 4)]
@@ -128,6 +124,39 @@ export class RecordFilter {
         return ''
     }
   }
+}
+
+/**
+ * Returns the records that create and load the tables which only `after` delivers, as if they had just
+ * entered the feed. Returns undefined if the two deliver a table differently.
+ */
+export function recordsOfAddedTables(
+  before: GrantedFeed | undefined,
+  after: GrantedFeed | undefined,
+): Uint8Array[] | undefined {
+  if (!before || !after) return []
+  for (const [name, table] of before.tables)
+    if (JSON.stringify(after.tables.get(name)) !== JSON.stringify(table)) return undefined
+  const definitions = Map.groupBy(after.description.schema, ({ table }) => foldName(table))
+  const toJson = (value: unknown): Uint8Array[] => [Buffer.from(JSON.stringify(value))]
+  const added = after.description.tables.filter(({ name }) => !before.tables.has(name))
+  return added.flatMap((table) => {
+    const texts = definitions.get(foldName(table.name))!.map(({ sql }) => sql)
+    const sql = texts.includes('') ? '' : texts.join(';\n')
+    const change: StoredSchemaChange = { sql, tables: [{ before: null, after: table }] }
+    return [
+      ...toRecord(ChangeKind.schema, 0, toJson(change)),
+      ...toRecord(ChangeKind.table, 0, toJson(table)),
+      ...toRecord(ChangeKind.reload, 0, []),
+    ]
+  })
+}
+
+function toRecord(kind: number, number: number, payload: readonly Uint8Array[]): Uint8Array[] {
+  const header = Buffer.allocUnsafe(CHANGE_HEADER_BYTES)
+  header.writeUInt32LE(kind + 8 * payload.reduce((sum, it) => sum + it.length, 0), 0)
+  header.writeUInt32LE(number, 4)
+  return [header, ...payload]
 }
 
 /** Returns the name of the object that a CREATE, ALTER or DROP statement is about. */

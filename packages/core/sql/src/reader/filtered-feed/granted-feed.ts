@@ -1,6 +1,5 @@
 // Decides which tables and columns the change feed delivers to a principal with table grants.
 
-import { createHash } from 'node:crypto'
 import type { Connection, SqlValue } from '@quorumlite/sqlite'
 import {
   CAPTURE_SETTINGS_NAME,
@@ -26,8 +25,8 @@ export interface GrantedFeed {
   readonly description: FilteredFeed
   /** The delivered tables by name, with only their delivered columns. */
   readonly tables: ReadonlyMap<string, StoredTable>
-  /** A secret that changes with the grants, and with the names of what they deliver. */
-  readonly key: Uint8Array
+  /** The delivered tables and columns as a text. */
+  readonly names: string
 }
 
 type Definition = FilteredFeed['schema'][number]
@@ -35,7 +34,7 @@ type Definition = FilteredFeed['schema'][number]
 const OBJECTS_SQL = `SELECT lower(type), CAST(name AS TEXT), CAST(tbl_name AS TEXT), CAST(sql AS TEXT)
   FROM main.sqlite_schema WHERE lower(type) IN ('table', 'index') AND sql <> '' ORDER BY rowid`
 const ROWID_NAMES = ['rowid', '_rowid_', 'oid']
-const CACHED_MAX = 8
+const CACHED_MAX = 16
 
 /** The schema version identifies the schema for as long as a connection is open. */
 const caches = new WeakMap<Connection, LRUCache<string, GrantedFeed>>()
@@ -52,12 +51,18 @@ export function grantedFeedOf(connection: Connection, restriction: string): Gran
   const captures = settings
     ? capturedBy(JSON.parse(String(settings)) as CaptureSettings)
     : () => false
-  const description = describe(connection, restriction, captures)
-  const names = description.tables.map(({ name, columns }) => [name, columns])
-  const key = createHash('sha256').update(restriction).update(JSON.stringify(names)).digest()
-  feed = { description, key, tables: new Map(description.tables.map((it) => [it.name, it])) }
+  feed = toGrantedFeed(describe(connection, restriction, captures))
   cache.set(id, feed)
   return feed
+}
+
+/** Definitions that belong to none of the tables are left out. */
+export function toGrantedFeed(description: FilteredFeed): GrantedFeed {
+  const tables = new Map(description.tables.map((it) => [it.name, it]))
+  const owners = new Set(tables.keys().map(foldName))
+  const schema = description.schema.filter(({ table }) => owners.has(foldName(table)))
+  const names = JSON.stringify(description.tables.map(({ name, columns }) => [name, columns]))
+  return { description: { ...description, schema }, names, tables }
 }
 
 /**

@@ -72,7 +72,7 @@ export function setupOf(host: LongWriteHost, task: WriteTask): LongWriteSetup {
   return {
     store: store.address,
     name,
-    owner: { database, principal: task.principal ?? 0 },
+    owner: { database, principal: task.principal ?? 0, isAdmin: task.isAdmin },
     pagesMax: sizeLimits.of(database),
     pageCount: store.pageCount,
     freeKeys: host.keyOrder.reserved.free,

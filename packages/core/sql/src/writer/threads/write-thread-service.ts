@@ -116,6 +116,7 @@ export class WriteThreadService implements CapacityErrors {
     this.#options = options
     this.#running = running
     engine.setOnPoll(() => running.isCancelled)
+    engine.setMayReadDeleted(() => running.mayReadDeleted)
     const workingBytes = Math.min(WORKING_MEMORY_BYTES, limits.memoryBytesMax / 2)
     const memoryBytes = Math.max(limits.readerMemoryBytesMax, Math.floor(workingBytes))
     engine.setMemoryLimit(memoryBytes)
@@ -152,7 +153,7 @@ export class WriteThreadService implements CapacityErrors {
       scratch.begin(command.setup)
     }
     const { owner, timeLimit } = this.#setup!
-    this.#running.begin(command.requestId, owner.database, owner.principal)
+    this.#running.begin(command.requestId, owner.database, owner)
     const timer = new RequestTimer(this.#options.clock, this.#running, timeLimit)
     const budgetFor = (first: Statement | undefined): ResultBudget => {
       const refusal = command.refusal && failureToError(command.refusal)

@@ -136,7 +136,7 @@ export class ShortExecutor implements TransactionExecutor {
     const { scheduler, running, limits, deficits } = services
     const startedMs = scheduler.clock.nowMs()
     growth.refresh()
-    running.begin(requestId, database, this.#owner.principal)
+    running.begin(requestId, database, this.#owner)
     const timeLimit = { ms: limits.batchTimeLimitMs, name: 'batchTimeLimitMs' } as const
     const outcome = work(new RequestTimer(scheduler.clock, running, timeLimit))
     running.end()
@@ -156,7 +156,7 @@ export class ShortExecutor implements TransactionExecutor {
       this.rollback()
       return done(conflictOutcome(conflict))
     }
-    services.running.begin(requestId, database, this.#owner.principal)
+    services.running.begin(requestId, database, this.#owner)
     services.running.protect()
     done(this.#target.statements.commit())
     services.running.end()

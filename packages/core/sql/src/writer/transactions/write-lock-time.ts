@@ -36,8 +36,9 @@ export class WriteLockTime {
     this.#unattributedMs = 0
   }
 
-  afterStatement(sql: string): void {
-    this.#last = this.#statements.find(this.#database, sql) ?? this.#last
+  /** @param error the message with which the statement has failed */
+  afterStatement(sql: string, error?: string): void {
+    this.#last = this.#statements.find(this.#database, sql, error) ?? this.#last
     this.#idleSinceMs = this.#clock.nowMs()
   }
 

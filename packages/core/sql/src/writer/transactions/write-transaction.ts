@@ -124,7 +124,8 @@ export class WriteTransaction implements OpenTransaction {
     this.#lockTime.endIdle()
     this.#executor.step(requestId, statement, (outcome) => {
       this.touch(false)
-      if (!this.#executor.isUnlocked) this.#lockTime.afterStatement(statement.sql)
+      const error = 'failure' in outcome ? outcome.failure.message : undefined
+      if (!this.#executor.isUnlocked) this.#lockTime.afterStatement(statement.sql, error)
       if ('result' in outcome) {
         const { result } = outcome
         unsentResults.add(requestId, this.#owner, result)
