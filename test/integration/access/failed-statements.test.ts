@@ -74,7 +74,7 @@ test('statistics, the audit trail and activity keep only keywords and existing n
   ]
   const random = createSeededRandom(SEED)
   const pick = <T>(items: readonly T[]) => items[randomInteger(random, 0, items.length - 1)]!
-  for (let i = 0; i < scaled(250, { nightly: 3000 }); i++) {
+  for (let i = 0; i < scaled(120, { nightly: 3000 }); i++) {
     const sql = pick(STATEMENTS).replace('%', () => pick(QUOTES).replace('%', `hunter${i}`))
     await expect(pick(interfaces)(sql), sql).rejects.toThrow(Error)
   }

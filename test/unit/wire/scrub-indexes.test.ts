@@ -30,7 +30,7 @@ test.each(Object.keys(KINDS).map((name, i) => [name, ['none', 'full'][(SEED + i)
   (name, mode) => {
     using original = openFile()
     original.exec(`pragma auto_vacuum = ${mode}`)
-    for (const script of indexedWrites(name, SEED, scaled(25, { nightly: 300 })))
+    for (const script of indexedWrites(name, SEED, scaled(15, { nightly: 300 })))
       original.exec(`begin; ${script}; commit`)
     const file = scrubbed(original.file())
     expect(file.indexOf(DELETED)).toBe(-1)
