@@ -1,11 +1,13 @@
 import type { Database, OperationOptions } from '@quorumlite/client'
 import {
   findNewFault,
+  foldName,
   type ForeignKeyFaults,
   MigrationWrites,
   type Queries,
   type QuorumliteError,
   readForeignKeyFaults,
+  readForeignKeys,
   splitStatements,
   type TableWrite,
 } from '@quorumlite/wire'
@@ -21,19 +23,21 @@ export class MigrationFaults {
   readonly #options: OperationOptions
   readonly #writes: MigrationWrites
   #before: ForeignKeyFaults
-  /** The current names of the tables that were there at first, and have not been read yet. */
+  /** The current names of the tables that had foreign keys at first, and have not been read yet. */
   readonly #unread: Set<string>
   #version = -1
 
   static async start(target: Target, options: OperationOptions): Promise<MigrationFaults> {
-    return new MigrationFaults(target, options, await run(target, options, MigrationWrites.start()))
+    const writes = await run(target, options, MigrationWrites.start())
+    const keys = await run(target, options, readForeignKeys())
+    return new MigrationFaults(target, options, writes, new Set(keys.keys().map(foldName)))
   }
 
-  private constructor(target: Target, options: OperationOptions, writes: MigrationWrites) {
+  private constructor(target: Target, options: OperationOptions, writes: MigrationWrites, unread: Set<string>) {
     this.#target = target
     this.#options = options
     this.#writes = writes
-    this.#unread = new Set(writes.tables)
+    this.#unread = unread
     this.#before = { tables: new Set(writes.tables), orphans: [], mismatches: [] }
   }
 
