@@ -99,7 +99,7 @@ const RULES: Record<string, (run: Run, pragma: string) => Promise<unknown>> = {
 beforeEach(() =>
   on.execute(`create table parent (id integer primary key);
     create table child (id references parent on delete cascade);
-    insert into parent values (1), (2), (3); insert into child select * from parent`),
+    insert into parent values (1), (2), (3); insert into child values (1), (2), (3)`),
 )
 
 test('the table has all pragmas of this SQLite, and the hints of the refused ones', async () => {

@@ -33,7 +33,12 @@ export class MigrationFaults {
     return new MigrationFaults(target, options, writes, new Set(keys.keys().map(foldName)))
   }
 
-  private constructor(target: Target, options: OperationOptions, writes: MigrationWrites, unread: Set<string>) {
+  private constructor(
+    target: Target,
+    options: OperationOptions,
+    writes: MigrationWrites,
+    unread: Set<string>,
+  ) {
     this.#target = target
     this.#options = options
     this.#writes = writes
