@@ -28,7 +28,7 @@ async function setUp(nodes = 1) {
   const { cluster, root, run } = tenants
   const db = root.database('shop')
   await run(enableChanges(db))
-  const token = await tenants.tokenFor('service', 'write', 'shop')
+  const token = await tenants.tokenFor('service', 'write-data', 'shop')
   const requests: Request[] = []
   const errors: QuorumliteError[] = []
   const receiver = { answer: (_signal: AbortSignal) => Promise.resolve(new Response()) }

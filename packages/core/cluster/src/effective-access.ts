@@ -134,20 +134,41 @@ function tableGrantsOf(
       const own = revokedByTable.get(table) ?? []
       const onTable = isFuture ? own.filter((it) => !it.columns) : []
       if (onTable.some((it) => it.role === 'read')) continue
-      const role = onTable.length > 0 ? 'read' : grant.role
       const all = catalog.objects.get(table)?.columns.map(([name]) => name) ?? []
-      const revoked = own.filter((it) => it.role === 'read' || role === 'write')
-      const hidden = new Set(revoked.flatMap((it) => it.columns ?? []))
-      const old = infos.get(`${role} ${table}`)
-      const covered = new Set([
-        ...(old?.columns ?? []),
-        ...(isFuture ? all : listedColumns(grant, entry)).filter((it) => !hidden.has(it)),
-      ])
-      const columns = all.filter((it) => covered.has(it))
-      const wholeTable = Boolean(old?.wholeTable) || (namesTable(grant) && hidden.size === 0)
-      const future = (isFuture || old?.futureColumns) && { futureColumns: true }
-      if (columns.length > 0 || wholeTable || future)
-        infos.set(`${role} ${table}`, { database, table, role, columns, wholeTable, ...future })
+      const granted = isFuture ? all : listedColumns(grant, entry)
+      const columnsOf = (role: RevocationInfo['role']): Set<string> =>
+        new Set(own.flatMap((it) => (it.role === role ? (it.columns ?? []) : [])))
+      const hidden = columnsOf('read')
+      const role = onTable.length > 0 ? 'read' : grant.role
+      const readOnly = role === 'write' ? columnsOf('write') : new Set<string>()
+      const add = (
+        as: typeof role,
+        columns: string[],
+        isWhole: boolean,
+        hasFuture: boolean,
+      ): void => {
+        const old = infos.get(`${as} ${table}`)
+        const covered = new Set([...(old?.columns ?? []), ...columns])
+        const wholeTable = isWhole || Boolean(old?.wholeTable)
+        const future = (hasFuture || old?.futureColumns) && { futureColumns: true }
+        if (covered.size === 0 && !wholeTable && !future) return
+        const info = { database, table, role: as, columns: all.filter((it) => covered.has(it)) }
+        infos.set(`${as} ${table}`, { ...info, wholeTable, ...future })
+      }
+      const readable = granted.filter((it) => !hidden.has(it))
+      const isWhole = namesTable(grant) && hidden.size + readOnly.size === 0
+      add(
+        role,
+        readable.filter((it) => !readOnly.has(it)),
+        isWhole,
+        isFuture,
+      )
+      add(
+        'read',
+        readable.filter((it) => readOnly.has(it)),
+        false,
+        false,
+      )
     }
   }
   return [...infos.values()]
