@@ -125,7 +125,7 @@ test('what a native SQLite or the feed cannot provide is omitted, and reported',
     await db.execute(
       "alter table doc add column is_c as (code regexp 'c'); drop table _quorumlite_replica",
     )
-    await enableChanges(db)
+    await enableChanges(db, { tables: 'all' })
     await replica.catchUp()
     expect(queryFile(path, 'select * from doc, secret')).toEqual([])
     expect(replica.status.omitted.map(({ name }) => name)).toContain('doc.is_c')
