@@ -239,3 +239,52 @@ test('a rebuild that forgets STRICT is told what else it would lose', async () =
     "would drop STRICT, the default of a, the collation of a, CHECK (a <> '')",
   )
 })
+
+describe('uniqueness', () => {
+  const table = (name, email) => `create table ${name} (id integer primary key, ${email});`
+  const index = (keys) => `create unique index i${keys.length} on u ${keys};`
+  const COPY = 'insert into n select * from u;'
+  const SWAP = 'drop table u; alter table n rename to u;'
+  const PLAIN = table('n', 'email') + COPY + SWAP
+  const UNIQUE = table('u', 'email unique')
+
+  test.each([
+    [table('u', 'email collate nocase unique'), table('n', 'email unique') + COPY + SWAP],
+    [table('u', 'email') + index('(lower(email))'), PLAIN + index('(email)')],
+    [UNIQUE, `${PLAIN} alter table u rename to people`],
+    [UNIQUE, PLAIN + index('(email) where id is not null and id > 1')],
+    [
+      UNIQUE,
+      `${table('n', 'email')} insert into n (id) select id from u;
+       update n set email = (select email from u where u.id = n.id); ${SWAP}`,
+    ],
+  ])('of %s is lost by %s', async (setup, rebuild) => {
+    await expect(run(`${setup} insert into u values (1, 'a')`, rebuild)).rejects.toThrow('(email)')
+  })
+
+  test.each([
+    [table('u', 'email collate nocase unique'), PLAIN + index('(lower(email))')],
+    [UNIQUE, table('n', 'email collate nocase unique') + COPY + SWAP],
+    [UNIQUE, PLAIN + index('(email) where ("email" is not null)')],
+    [UNIQUE, `${PLAIN + index('(email)')} alter table u rename to p; alter table p rename to u`],
+  ])('of %s is kept by %s', async (setup, rebuild) => {
+    await run(`${setup} insert into u values (1, 'a')`, rebuild)
+    await expect(on.execute("insert into u values (2, 'a')")).rejects.toThrow('UNIQUE')
+  })
+
+  test('is restored by the words of the hint after a column is renamed', async () => {
+    const rebuild = (columns) => table('n', columns) + COPY + SWAP
+    const { hint } = await run(UNIQUE, rebuild('mail')).catch((it) => it)
+    await run(UNIQUE, rebuild(`mail, ${/UNIQUE \(.*?\)/.exec(hint)[0]}`))
+    await expect(on.execute("insert into u values (1, 'a'), (2, 'a')")).rejects.toThrow('UNIQUE')
+  })
+
+  test('passes from a stand-in to an equivalent index', async () => {
+    const steps = `${table('u', 'email')} create unique index old on u (email); ${PLAIN}`
+    for (const sql of steps.split(';').filter(Boolean)) await on.execute(sql)
+    const indexes = () => on.rows("select name from pragma_index_list('u')")
+    expect(await indexes()).toEqual([['quorumlite_kept_old']])
+    await on.execute('create unique index new on u (email)')
+    expect(await indexes()).toEqual([['new']])
+  })
+})

@@ -212,7 +212,9 @@ function withForeignKeyOverrides(error: QuorumliteError, migration: Migration): 
   const [on, off] = (['foreign-keys-on', 'foreign-keys-off'] as const).map((override) =>
     passOverride(migration, override),
   )
-  const hint = `${error.hint} If the migration cannot be edited, ${on} to begin it with foreign keys on, or ${off} to begin it with them off.`
+  // No setting lets a migration leave an orphan.
+  const otherwise = code === 'CONSTRAINT_FOREIGNKEY' ? '' : `, or ${off} to begin it with them off`
+  const hint = `${error.hint} If the migration cannot be edited, ${on} to begin it with foreign keys on${otherwise}.`
   return new QuorumliteError(code, message, { cause: error, hint, details })
 }
 

@@ -22,7 +22,7 @@ const ROLLUP = 'There is no ROLLUP. Combine the groups with `UNION ALL`'
 const FUNCTIONS: Hints = [
   [
     /^(now|(clock|statement|transaction)_timestamp)$/,
-    "Write `datetime('now')`, or `default current_timestamp` for a column",
+    "Write `datetime('now')`, or `default current_timestamp` for a column. To add such a column to a table with rows, rebuild the table",
   ],
   [/^(date_trunc|date_part|to_char)$/, DATE_PARTS],
   [
@@ -79,6 +79,17 @@ const SYNTAX: Hints = [
     /^alter table .* (alter (column )?\S+ (▸ type|(set|drop) ▸ (data|default))|add (constraint \S+ )?▸ (primary|unique|foreign)) /,
     'ALTER TABLE cannot make this change. Create a new table, copy the rows into it, drop the old table, and rename the new one',
   ],
+  [
+    /^alter table .* ((add|drop) (column )?if (not )?▸ exists|▸ , (add|drop|alter|rename)) /,
+    'Write one ALTER TABLE for each change, without IF EXISTS or IF NOT EXISTS',
+  ],
+  [
+    /^drop (table|view|index) .* ▸ (cascade|restrict) /,
+    'Omit CASCADE and RESTRICT, and drop each object by its name',
+  ],
+  [/^drop trigger .* ▸ on /, "Omit ON and the table's name"],
+  [/^create ▸ or replace (view|trigger) /, 'Omit OR REPLACE, and drop the old definition first'],
+  [/^▸ set constraints /, 'To defer foreign keys, write `pragma defer_foreign_keys = on`'],
   [
     /^▸ merge /,
     'Instead of MERGE, write `insert into t (email, n) values (?, ?) on conflict (email) do update set n = excluded.n`',

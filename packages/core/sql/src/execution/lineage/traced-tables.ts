@@ -87,11 +87,14 @@ export class TracedTables<Notes> {
   }
 
   rename(from: StoredTable, name: string): TracedTable<Notes> {
+    const replaced = predecessorsOf(this.get(from))
     const table = this.#remove(from)
     table.name = name
     this.lineage.tables.set(keyOf({ schema: from.schema, table: name }), table)
     // The name under which a rebuild has prepared the table is free for the next one.
     if (predecessorsOf(table).length > 0) table.formerNames = []
+    // A rebuilt table is still compared with its predecessors under its new name.
+    for (const old of replaced) old.formerNames.push(name)
     return table
   }
 

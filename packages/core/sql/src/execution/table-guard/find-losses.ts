@@ -6,7 +6,12 @@ import { firstTokens, foldName, quoteName, unquoteName } from '@quorumlite/wire'
 import { type DecimalColumn, hasLostDigits } from './decimal-digits.ts'
 import { type IndexedRowids, keepsRowids } from './indexed-rowids.ts'
 import { createStandIn } from './stand-in-index.ts'
-import type { Column, TableDefinition, SchemaObject } from './table-definition.ts'
+import {
+  type Column,
+  implies,
+  type SchemaObject,
+  type TableDefinition,
+} from './table-definition.ts'
 
 /** What a table had when it was replaced. */
 export interface FormerTable extends TableDefinition {
@@ -70,19 +75,24 @@ function lostUniqueness(connection: Connection, rebuild: Rebuild): Loss[] {
       .all([after.name, index]).length > 0
   const successors = (column: string): string[] =>
     successorsOf(rebuild, column).map(({ name }) => name)
-  return before.keys.flatMap(({ index, columns, filter }) => {
+  return before.keys.flatMap(({ index, columns, folded, filter }) => {
     if (index ? named.has(foldName(index.name)) || isRedefined(index.name) : !hasConstraints)
       return []
     const used = [...columns, ...(filter ?? [])]
     if (used.some((it) => successors(it).length === 0)) return []
-    const allowed = columns.flatMap(successors)
-    const isKept = after.keys.some(
-      (key) => (filter || !key.filter) && key.columns.every((it) => allowed.includes(it)),
-    )
-    if (isKept) return []
+    const continued = {
+      index,
+      columns: columns.flatMap(successors),
+      folded: folded.flatMap(successors),
+      filter,
+    }
+    if (after.keys.some((key) => implies(key, continued))) return []
     const list = `(${columns.join(', ')})`
-    if (index === undefined)
-      return { what: `the uniqueness of ${list}`, remedy: `Declare UNIQUE ${list} again.` }
+    if (index === undefined) {
+      const declared = `UNIQUE (${columns.map((it) => successors(it)[0]).join(', ')})`
+      const collation = folded.length > 0 ? `, with the collation of ${folded.join(', ')}` : ''
+      return { what: `the uniqueness of ${list}`, remedy: `Declare ${declared} again${collation}.` }
+    }
     const remedy = 'Create each unique index again, or remove it with DROP INDEX IF EXISTS.'
     const renamed = new Map(used.map((it) => [it, successors(it)[0]!]))
     const standIn = createStandIn(index, after.name, renamed)
@@ -143,12 +153,16 @@ function lostStrictness(rebuild: Rebuild): Loss[] {
   return all.map((what) => ({ what, remedy }))
 }
 
-/** The columns that continue an old one: its unchanged copies, or its computed namesake. */
+/**
+ * The columns that continue an old one: its unchanged copies, or its computed namesake. If it is not
+ * copied, an UPDATE may fill a namesake that is not copied either.
+ */
 function successorsOf({ before, after, links }: Rebuild, old: string): Column[] {
   const wasGenerated = before.columns.some(({ name, isGenerated }) => isGenerated && name === old)
+  const isUncopied = !links.some(({ column, source }) => column === old || source === old)
   return after.columns.filter(
     ({ name, isGenerated }) =>
-      (name === old && isGenerated && wasGenerated) ||
+      (name === old && (isGenerated ? wasGenerated : isUncopied)) ||
       links.some(
         (it) => it.column === name && it.source === old && (it.isUnchanged || name === old),
       ),

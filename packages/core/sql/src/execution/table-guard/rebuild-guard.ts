@@ -18,7 +18,7 @@ import { readIndexedRowids } from './indexed-rowids.ts'
 import { raiseCounter, readCounter } from './key-counter.ts'
 import type { RebuildStep } from './rebuild-step.ts'
 import { columnsOf, hasTable, isTemporaryTable, textsOf } from './schema-queries.ts'
-import { standInName } from './stand-in-index.ts'
+import { findReplacedStandIns, standInName } from './stand-in-index.ts'
 import { readDefinition } from './table-definition.ts'
 
 /** What the guard keeps about a table that has given up its name. */
@@ -180,7 +180,13 @@ export class RebuildGuard {
   #prepare(step: RebuildStep, sql: string, allowsLoss: boolean): (() => void) | undefined {
     const connection = this.#connection
     if (step.kind === 'copy' || step.kind === 'otherSchemaChange') return undefined
-    if (step.kind === 'createIndex') return () => this.#dropStandIn(step.name)
+    if (step.kind === 'createIndex') {
+      return () => {
+        this.#dropStandIn(step.name)
+        for (const name of findReplacedStandIns(connection))
+          this.#execute(`DROP INDEX main.${quoteName(name)}`)
+      }
+    }
     if (step.kind === 'replace') {
       for (const table of this.#traced?.all ?? []) this.#settle(table)
       return () => {

@@ -23,7 +23,7 @@ export function hasTable(connection: Connection, name: string): boolean {
 }
 
 /** Does not open the temporary database, which later requests on the connection would notice. */
-export function temporaryTables(connection: Connection): string[] {
+function temporaryTables(connection: Connection): string[] {
   const databases = textsOf(connection, 'SELECT name FROM temp.pragma_database_list')
   if (!databases.includes('temp')) return []
   return textsOf(connection, "SELECT name FROM temp.sqlite_schema WHERE type = 'table'")

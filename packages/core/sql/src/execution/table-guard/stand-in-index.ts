@@ -1,10 +1,26 @@
 // Tools create a table's indexes after its rebuild. If each statement is a transaction of its own, the
 // node cannot know whether they will. So it keeps a unique index under another name until they do.
 
+import type { Connection } from '@quorumlite/sqlite'
 import { allowingQuotedStrings, quoteName, splitDefinition, tokenize } from '@quorumlite/wire'
-import { nameOf, type SchemaObject } from './table-definition.ts'
+import { textsOf } from './schema-queries.ts'
+import { implies, nameOf, readDefinition, type SchemaObject } from './table-definition.ts'
 
 const PREFIX = 'quorumlite_kept_'
+
+const TABLES_WITH_STAND_INS = `SELECT DISTINCT tbl_name FROM main.sqlite_schema
+  WHERE type = 'index' AND name GLOB '${PREFIX}*'`
+
+/** Returns the stand-ins whose uniqueness another index enforces. */
+export function findReplacedStandIns(connection: Connection): string[] {
+  return textsOf(connection, TABLES_WITH_STAND_INS).flatMap((table) => {
+    const { keys } = readDefinition(connection, table)!
+    const others = keys.filter(({ index }) => !index?.name.startsWith(PREFIX))
+    return keys
+      .filter((key) => !others.includes(key) && others.some((it) => implies(it, key)))
+      .map(({ index }) => index!.name)
+  })
+}
 
 export function standInName(index: string): string {
   return index.startsWith(PREFIX) ? index : PREFIX + index

@@ -9,7 +9,6 @@ import {
   type SqlToken,
   unquoteName,
 } from '@quorumlite/wire'
-import { textsOf } from './schema-queries.ts'
 
 export interface TableDefinition {
   /** As the schema spells it. */
@@ -37,7 +36,9 @@ interface UniqueKey {
   readonly index: SchemaObject | undefined
   /** The columns that it has, or that its expressions use. */
   readonly columns: readonly string[]
-  /** The columns of its WHERE clause, if it is a partial index. */
+  /** Those of them in which a collation or an expression can make different values collide. */
+  readonly folded: readonly string[]
+  /** The columns of its WHERE clause, unless that only leaves out NULLs, which never collide. */
   readonly filter: readonly string[] | undefined
 }
 
@@ -51,8 +52,10 @@ const OBJECTS = `SELECT lower(type), CAST(name AS TEXT), CAST(sql AS TEXT) FROM 
 const COLUMNS = `SELECT lower(name), type, hidden, dflt_value NOT NULL, pk
   FROM temp.pragma_table_xinfo(?, 'main')`
 const UNIQUE_INDEXES = `SELECT name, origin FROM temp.pragma_index_list(?, 'main')
-  WHERE "unique" AND origin <> 'pk'`
-const INDEXED = "SELECT ifnull(lower(name), '') FROM temp.pragma_index_info(?, 'main')"
+  WHERE "unique"`
+const INDEXED = `SELECT lower(name), lower(coll) FROM temp.pragma_index_xinfo(?, 'main') WHERE "key"`
+/** Decimals are the subject of a rule of their own. */
+const EXACT_COLLATIONS: ReadonlySet<unknown> = new Set(['binary', 'decimal'])
 
 /** Returns undefined if there is no such table. */
 export function readDefinition(connection: Connection, table: string): TableDefinition | undefined {
@@ -80,19 +83,28 @@ export function readDefinition(connection: Connection, table: string): TableDefi
     return columns.map((it) => it.name).filter((it) => words.includes(it))
   }
   const readKey = ([index, origin]: unknown[]): UniqueKey => {
-    const indexed = textsOf(connection, INDEXED, String(index))
-    if (origin !== 'c') return { index: undefined, columns: indexed, filter: undefined }
-    const object = objects.find((it) => it.type === 'index' && it.name === index)
-    const parts = splitDefinition(object?.sql ?? '')
+    const object = objects.find((it) => origin === 'c' && it.type === 'index' && it.name === index)
+    const parts = object && splitDefinition(object.sql)
+    const fields = connection.cached(INDEXED).all([String(index)])
+    const namesOf = ([column]: unknown[], i: number): string[] =>
+      typeof column === 'string' ? [column] : namesIn(parts?.items[i] ?? [])
+    const isExact = ([column, collation]: unknown[]): boolean =>
+      column !== null && EXACT_COLLATIONS.has(collation)
+    const where = parts?.tail ?? []
+    const plain = fields.map(([column]) => column)
     return {
       index: object,
-      columns: indexed.flatMap((column, i) => column || namesIn(parts.items[i] ?? [])),
-      filter: parts.tail.length > 0 ? namesIn(parts.tail) : undefined,
+      columns: fields.flatMap(namesOf),
+      folded: fields.flatMap((field, i) => (isExact(field) ? [] : namesOf(field, i))),
+      filter: skipsOnlyNulls(where, plain) ? undefined : namesIn(where),
     }
   }
-  const primary = columns.filter((it) => it.isPrimary).map((it) => it.name)
-  const keys = connection.cached(UNIQUE_INDEXES).all([table]).map(readKey)
-  if (primary.length > 0) keys.push({ index: undefined, columns: primary, filter: undefined })
+  const primary = columns.filter((it) => it.isPrimary)
+  const indexes = connection.cached(UNIQUE_INDEXES).all([table])
+  const keys = indexes.map(readKey)
+  // An INTEGER PRIMARY KEY has no index.
+  if (primary.length > 0 && !indexes.some(([, origin]) => origin === 'pk'))
+    keys.push({ index: undefined, columns: [primary[0]!.name], folded: [], filter: undefined })
   const checks = items.flatMap((item) => operandsOf('check', item))
   return {
     name,
@@ -107,8 +119,24 @@ export function readDefinition(connection: Connection, table: string): TableDefi
   }
 }
 
+/** Whether `key` makes `other` unnecessary, judging by their columns. */
+export function implies(key: UniqueKey, other: UniqueKey): boolean {
+  const isAsStrict = (column: string): boolean =>
+    other.columns.includes(column) &&
+    (key.folded.includes(column) || !other.folded.includes(column))
+  return (other.filter !== undefined || key.filter === undefined) && key.columns.every(isAsStrict)
+}
+
 export function nameOf({ text }: SqlToken): string {
   return foldName(unquoteName(text))
+}
+
+/** Whether a WHERE clause is empty, or only says that some of `columns` are not NULL. */
+function skipsOnlyNulls(where: readonly SqlToken[], columns: readonly unknown[]): boolean {
+  const words = firstTokens(where.map(({ text }) => text).join(' '), Infinity)
+    .filter(({ text }) => text !== '(' && text !== ')')
+    .map((it) => (it.kind !== 'literal' && columns.includes(nameOf(it)) ? '?' : foldName(it.text)))
+  return /^((where|and) \? (is not null|not null|notnull) ?)*$/.test(words.join(' '))
 }
 
 function operandsOf(keyword: string, tokens: readonly SqlToken[]): SqlToken[] {
