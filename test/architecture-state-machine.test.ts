@@ -12,6 +12,7 @@ const ALLOWED: Record<string, RegExp> = {
   '@quorumlite/wire': /^/,
   '@quorumlite/raft': /^(ConfChange|ConfChangeType|ConfState|Entry|EntryType|decodeConfChange)$/,
   'node:assert': /^assert$/,
+  'node:util': /^isDeepStrictEqual$/,
 }
 
 /** Without comments. */

@@ -92,11 +92,13 @@ export function indexedQueries(name: string): string[] {
   if (name === 'boxes') return ["select id || '', a, b from boxes where a < 500 order by id"]
   const isFive = /^fts5/i.test(KINDS[name]!.using)
   const terms = ['all', 'w1*', 'w100 OR w200 OR w10', 'all w17', 'lll*', DELETED]
-  const detail = isFive ? `bm25(${name})` : `hex(matchinfo(${name}))`
+  // Among required terms, FTS4 only estimates the totals of one whose entries take many pages.
+  const detail = (term: string): string =>
+    isFive ? `bm25(${name})` : `hex(matchinfo(${name}, '${term === 'all w17' ? 'pcy' : 'pcx'}'))`
   return terms.flatMap((term) =>
     ['asc', 'desc'].map(
       (order) =>
-        `select rowid || '', ${detail} from ${name} where ${name} match '${term}' order by rowid ${order}`,
+        `select rowid || '', ${detail(term)} from ${name} where ${name} match '${term}' order by rowid ${order}`,
     ),
   )
 }

@@ -60,7 +60,7 @@ test.each([
   ['tokens create app --expire 1d', 'Did you mean --expires?'],
   ['tokens create app --expires 36501d', 'from 1s to 36500d'],
   ['tokens revoke 1 --expires 1d', "can only be used with 'create'"],
-  ['principals grant app owner main', 'one of read, write, admin'],
+  ['principals grant app owner main', 'one of read, write-data, write, admin'],
   ['databases limit big', "'big' is invalid for argument 'SIZE'"],
   ['databases create a/b', "'a/b' is invalid for argument 'NAME'"],
   ['databases copy main', "missing required argument 'NAME'"],

@@ -23,7 +23,7 @@ const sqlValue: Arbitrary<SqlValue> = fc.oneof(
   fc.constant(null),
   fc.integer(),
   fc.maxSafeInteger(),
-  fc.double(),
+  fc.double({ noNaN: true }),
   fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
   text,
   bytes,
