@@ -15,7 +15,7 @@ const SEEDS = Array.from({ length: scaled(2, { nightly: 40 }) }, (_, i) => SEED 
 test.each(SEEDS)('the effective access is what the admin asked for (seed %i)', async (seed) => {
   const { run, root, access, codeOf, connect } = await startTenants({ nodes: 1 })
   const shop = root.database('shop')
-  await run(shop.execute('drop table t'))
+  // The model leaves out table `t`. It is never dropped, so it shows that each backup is of this database.
   await run(access.grant('app', 'read', 'bank'))
   const app = await connect(await run(access.createToken('app')))
   const model = new AccessModel()

@@ -92,15 +92,20 @@ const RESTORES: [string, object, string, string[]][] = [
     'alter table users rename password to hash',
     { table: 'users', columns: ['hash'] },
     't.v',
-    ['grant users ', 'revocation users hash'],
+    ['grant users ', 'revocation users hash', 'access users '],
   ],
   [
     'alter table users rename name to x; alter table users rename password to name; alter table users rename x to password',
     { table: 'users', columns: ['name'] },
     't.v',
-    ['grant users ', 'revocation users name'],
+    ['grant users ', 'access users '],
   ],
-  ['alter table users rename to people', { table: 'people' }, 't.v', ['revocation people ']],
+  [
+    'alter table users rename to people',
+    { table: 'people' },
+    't.v',
+    ['revocation people ', 'access users '],
+  ],
 ]
 
 test.each(RESTORES)(
@@ -121,6 +126,87 @@ test.each(RESTORES)(
     expect(dropped!.map((it) => [it.kind, it.table, it.columns].join(' '))).toEqual(report)
   },
 )
+
+test.each([
+  'alter table users add z; alter table users rename name to nickname',
+  'alter table users rename password to hash',
+  'alter table users rename to people',
+  'alter table users drop name',
+  `create table copy (password, id integer primary key, name); insert into copy select password, id, name from users;
+    drop table users; alter table copy rename to users`,
+])('a backup from before a revocation keeps just that revocation after: %s', async (migration) => {
+  const { run, root, access, shop, readable } = await start()
+  const file = Buffer.concat(await run(Array.fromAsync(shop.export())))
+  await run(access.grant('bi', 'write-data', 'shop'))
+  await run(access.revokeGrant('bi', 'shop', PASSWORD))
+  await run(shop.execute(migration))
+  const [, dropped] = await run(
+    withDroppedPermissions(root, 'shop', {}, () =>
+      root.importDatabase('shop', file, { replace: true }),
+    ),
+  )
+  expect([await readable(), dropped]).toEqual(['t.v users.id users.name', []])
+  expect((await run(access.principal('bi'))).revocations).toEqual([
+    { database: 'shop', role: 'read', ...PASSWORD },
+  ])
+})
+
+/** A migration after the revocation, the columns of the file, and what the repair makes readable. */
+test.each([
+  ['select 1', 'id, password, name', 'users.id users.name'],
+  ['select 1', 'id, PASSWORD, name', 'users.id users.name'],
+  ['select 1', 'id, hash, name', 'users.id users.name'],
+  ['select 1', 'id, login, password', 'users.id'],
+  [
+    'alter table users rename name to x; alter table users rename password to name; alter table users rename x to password',
+    'id, name, password',
+    'users.id users.password',
+  ],
+])(
+  'a table that a load does not identify is reported, and granting it keeps its revocation: %s, then (%s)',
+  async (migration, columns, repaired) => {
+    const { run, root, access, shop, readable } = await start()
+    const bank = root.database('bank')
+    await run(bank.execute(`create table users (${columns})`))
+    const file = Buffer.concat(await run(Array.fromAsync(bank.export())))
+    const load = () => root.importDatabase('shop', file, { replace: true })
+    await run(access.grant('bi', 'read', 'shop'))
+    await run(access.revokeGrant('bi', 'shop', PASSWORD))
+    await run(shop.execute(migration))
+    const [, dropped] = await run(withDroppedPermissions(root, 'shop', {}, load))
+    expect(await readable()).toBe('t.v')
+    const lost = { principal: 'bi', role: 'read', table: 'users' }
+    expect
+      .soft(dropped)
+      .toEqual([
+        ...(columns.includes('hash') ? [{ ...lost, ...PASSWORD, kind: 'revocation' }] : []),
+        { ...lost, kind: 'access' },
+      ])
+    await run(access.grant('bi', 'read', 'shop', { table: 'users' }))
+    expect(await readable()).toBe(`t.v ${repaired}`)
+    await run(load())
+    expect(await readable()).toBe(`t.v ${repaired}`)
+  },
+)
+
+test('granting read on a revoked column makes its copies read-only too', async () => {
+  const { run, access, codeOf, shop, bi } = await start()
+  await run(access.grant('bi', 'write-data', 'shop'))
+  await run(access.revokeGrant('bi', 'shop', PASSWORD))
+  await run(shop.execute('create table saved as select * from users'))
+  await run(access.grant('bi', 'read', 'shop', PASSWORD))
+  await run(bi.execute('update saved set name = password'))
+  for (const text of ['update saved set password = 1', 'delete from saved'])
+    expect.soft(await codeOf(bi.execute(text)), text).toBe('PERMISSION_DENIED')
+  const original = { database: 'shop', ...PASSWORD, role: 'write' }
+  expect((await run(access.principal('bi'))).revocations).toEqual([
+    original,
+    { ...original, table: 'saved', inherited: true },
+  ])
+  await run(access.grant('bi', 'write', 'shop', { ...PASSWORD, table: 'saved' }))
+  await run(bi.execute('update saved set password = 1'))
+  expect((await run(access.principal('bi'))).revocations).toEqual([original])
+})
 
 test('a copy of revoked data is still hidden when a restore brings it back', async () => {
   const { run, root, access, shop, readable } = await start()

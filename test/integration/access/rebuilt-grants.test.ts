@@ -287,7 +287,7 @@ test('a copy of a revoked table stays hidden until it is granted', async () => {
   expect((await readable('role')).slice(4)).toEqual(['docs.key', 'x.added'])
 })
 
-test('a table that may only be read stays so, but its copies can be written', async () => {
+test('a table that may only be read stays so, as do its copies', async () => {
   const { run, shop, access, clients, codeOf, reset } = await start()
   await reset()
   await run(access.grant('role', 'write-data', 'shop'))
@@ -295,7 +295,7 @@ test('a table that may only be read stays so, but its copies can be written', as
   const update = (table: string) =>
     codeOf(clients.get('role')!.execute(`update ${table} set a = 1`))
   await run(shop.execute('create table x as select a from docs'))
-  expect(await update('x')).toBe('ok')
+  expect(await update('x')).toBe('PERMISSION_DENIED')
   await run(shop.execute('drop table docs'))
   await run(shop.execute('alter table x rename to docs'))
   expect(await update('docs')).toBe('PERMISSION_DENIED')

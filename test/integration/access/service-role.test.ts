@@ -1,5 +1,6 @@
 // What a service can and cannot do with the write-data role, or with grants on whole tables.
 
+import { DatabaseSync } from 'node:sqlite'
 import { sql } from '@quorumlite/client'
 import {
   changes,
@@ -9,9 +10,12 @@ import {
   message,
   OUTBOX_SCHEMA,
 } from '@quorumlite/feed'
+import { createSeededRandom } from '@quorumlite/runtime'
 import type { QuorumliteError } from '@quorumlite/wire'
 import { migrate, runExclusively } from 'quorumlite'
 import { expect, test } from 'vitest'
+import { scaled } from '../../support/scale.mjs'
+import { SEED } from '../../support/seed.ts'
 import { SyncService } from '../sync/sync-service.ts'
 import { SEATS, THEATRE } from '../sync/theatre.ts'
 import { startTenants } from './tenants.ts'
@@ -108,6 +112,103 @@ test.each(['write-data', 'a table grant'])(
     if (hasRole) expect(await run(migrate(worker, MIGRATIONS))).toMatchObject({ applied: [] })
   },
 )
+
+test.each(['write-data', 'all tables'])(
+  'with %s, a migration history is read-only until a grant names it',
+  async (credential) => {
+    const { run, root, access, codeOf, connect } = await startTenants({ nodes: 1 })
+    const shop = root.database('shop')
+    await run(migrate(shop, MIGRATIONS.slice(0, 2), { baseline: 'none' }))
+    await run(
+      shop.execute(
+        'create table __drizzle_migrations (hash); create table _PRISMA_migrations (id)',
+      ),
+    )
+    const hasRole = credential === 'write-data'
+    await run(
+      hasRole
+        ? access.grant('app', 'write-data', 'shop')
+        : access.grant('app', 'write', 'shop', { allTables: true }),
+    )
+    const app = await connect(await run(access.createToken('app')))
+    const histories = {
+      quorumlite_migrations: 'hash',
+      __drizzle_migrations: 'hash',
+      _PRISMA_migrations: 'id',
+    }
+    for (const [table, column] of Object.entries(histories)) {
+      const writes = async () => [
+        await codeOf(app.execute(`delete from ${table} where 0`)),
+        await codeOf(app.execute(`update ${table} set ${column} = ${column}`)),
+        await codeOf(app.execute(`insert into ${table} select * from ${table} where 0`)),
+      ]
+      expect.soft(await writes(), table).toEqual([DENIED, DENIED, DENIED])
+      await run(app.query(`select * from ${table}`))
+      const { tableGrants = [] } = await run(access.principal('app'))
+      const listed = tableGrants.flatMap((it) => (it.table === table ? it.role : []))
+      expect(listed).toEqual(hasRole ? [] : ['read'])
+      await run(access.grant('app', 'write', 'shop', { table }))
+      expect(await writes()).toEqual(['ok', 'ok', 'ok'])
+      await run(access.grant('app', 'read', 'shop', { table }))
+      expect(await writes()).toEqual([DENIED, DENIED, DENIED])
+    }
+    expect(await run(migrate(app, MIGRATIONS.slice(0, 2)))).toEqual({ applied: [], version: 2 })
+  },
+)
+
+const TRIGGERS = `create table item (id integer primary key, tag, n default 0);
+  create table tag (name primary key, item);
+  create table removed (id);
+  create table secret (a, b);
+  create view items as select id, tag from item;
+  create trigger added after insert on item begin insert into tag values (new.tag, new.id); end;
+  create trigger changed after update of tag on item begin
+    update item set n = n + 1 where id = new.id; insert into tag values (new.tag, new.id); end;
+  create trigger deleted after delete on item begin
+    insert into removed values (old.id); delete from tag where item = old.id; end;
+  create trigger through instead of insert on items begin
+    insert into item (id, tag) values (new.id, new.tag); end`
+
+test(`the conflict clauses of write-data are SQLite's, unless it has a revocation (seed ${SEED})`, async () => {
+  const { run, root, access, codeOf, connect, tokenFor } = await startTenants({ nodes: 1 })
+  const shop = root.database('shop')
+  using reference = new DatabaseSync(':memory:')
+  reference.exec(TRIGGERS)
+  await run(shop.execute(TRIGGERS))
+  const app = await connect(await tokenFor('app', 'write-data', 'shop'))
+  await run(access.revokeGrant('app', 'bank', { table: 't' }))
+  const random = createSeededRandom(SEED)
+  const below = (count: number): number => Math.floor(random.next() * count)
+  const state = `select (select json_group_array(json_array(id, tag, n)) from item) items,
+    (select json_group_array(json_array(name, item)) from tag) tags, (select count(*) from removed) removed`
+  for (let i = 0; i < scaled(60, { nightly: 2000 }); i++) {
+    const clause = ['', 'or replace', 'or ignore', 'or abort'][below(4)]!
+    const [id, tag] = [below(4), below(6)]
+    const text = [
+      `insert ${clause} into item (id, tag) values (${id}, ${tag})`,
+      `insert ${clause} into items values (${id}, ${tag})`,
+      `insert ${clause} into item (id, tag) values (${id}, ${tag}) on conflict do update set tag = ${tag}`,
+      `update ${clause} item set id = ${below(4)}, tag = ${tag} where id = ${id}`,
+      `delete from item where id = ${id}`,
+    ][below(5)]!
+    const succeeds = await Promise.try(() => reference.exec(text)).then(
+      () => true,
+      () => false,
+    )
+    expect((await codeOf(app.execute(text))) === 'ok', text).toBe(succeeds)
+    expect(await run(shop.query(state)), text).toEqual([{ ...reference.prepare(state).get() }])
+  }
+
+  await run(shop.execute("insert into tag values ('taken', 9)"))
+  const ignored = () => codeOf(app.execute("insert or ignore into item (tag) values ('taken')"))
+  expect(await ignored()).toBe('ok')
+  await run(access.revokeGrant('app', 'shop', { table: 'secret', columns: ['b'] }))
+  expect(await ignored()).toMatch(/CONSTRAINT/)
+  await run(access.grant('app', 'read', 'shop', { table: 'secret', columns: ['b'] }))
+  expect(await ignored()).toMatch(/CONSTRAINT/)
+  await run(shop.execute('alter table secret drop b'))
+  expect(await ignored()).toBe('ok')
+})
 
 test('no view, generated column or index leads a role to a revoked column', async () => {
   const { run, root, access, codeOf, connect, tokenFor } = await startTenants({ nodes: 1 })

@@ -197,15 +197,22 @@ int ql_is_granted_function(sqlite3 *db, const char *name) {
 ** read to where it can: into a readable table or column, or into an error. INSTEAD OF triggers are
 ** exempt because they define a view, and the reads of foreign key actions as in PostgreSQL. */
 
+/* A principal that may write every table gains nothing from SQLite's own rules for conflict clauses. */
+static int grants_limits_clauses(const Parse *parse) {
+  const Db *main = &parse->db->aDb[0];
+  const char *restriction = parse->grants.restriction;
+  return restriction && !ql_writes_schema(restriction, main->zDbSName, grants_catalog(main->pSchema));
+}
+
 /* SQLite lets a statement's conflict clause override those of the triggers that it fires, and treats
 ** DO UPDATE as OR ABORT. A principal's clause ends at its own statement. A foreign key action, which
 ** has no name, always gets OR ABORT. */
 int ql_conflict_clause_for(const Parse *parse, const Trigger *trigger, int clause) {
-  return parse->grants.restriction && trigger->zName ? OE_Default : clause;
+  return trigger->zName && grants_limits_clauses(parse) ? OE_Default : clause;
 }
 
 /* SQLite would let OR REPLACE delete a row without the triggers that record or refuse a deletion. */
-int ql_replace_fires_triggers(const Parse *parse, int clause) { return parse->grants.restriction && clause == OE_Replace; }
+int ql_replace_fires_triggers(const Parse *parse, int clause) { return clause == OE_Replace && grants_limits_clauses(parse); }
 
 void ql_begin_trigger(Parse *parse, const Trigger *trigger, SubProgram *program) {
   parse->grants.program = &program->grants;

@@ -132,6 +132,16 @@ int ql_revoked_rights(const char *restriction, const char *schema, const char *c
   return revoked_where(grants_of(restriction, schema), catalog, 1);
 }
 
+int ql_writes_schema(const char *restriction, const char *schema, const char *catalog) {
+  const char *first = grants_of(restriction, schema);
+  if (ql_role_of(restriction, schema) != ALL_RIGHTS || revoked_where(first, catalog, 1)) return 0;
+  if (!revoked_where(first, catalog, 0)) return 1;
+  for (const char *id = catalog; next_entry(&id);) {
+    if (is_name(id, UNKNOWN_TABLE) || is_name(id, UNKNOWN_COLUMNS)) return 0;
+  }
+  return 1;
+}
+
 /* What a restriction says about one object, as QL_MAY_*. An object *inherits* the revocations of the
 ** objects whose data it has, or may have. A grant that names it overrides those. */
 typedef struct {
@@ -164,16 +174,22 @@ static int lists_column(const char *entry, const char *column) {
   return entry != 0;
 }
 
-/* Notes what a revocation means for the entry of a copy, which lists no columns if it is a whole table.
-** While the original exists, a limit on writing it does not concern its copies. */
-static void note_copy(findings *found, const char *item, const char *catalog, int position, const char *entry, int scope,
-                      const char *column) {
+/* Notes what a revocation means for the entry of a copy, which lists no columns if it is a whole table. */
+static void note_copy(findings *found, const char *item, int position, const char *entry, int scope, const char *column) {
   const int revoked = rights_revoked_by(kind_of(item));
   if (!revoked || !has_position(item + ID_LENGTH + 1, (size_t)position)) return;
-  if (revoked == QL_MAY_WRITE && has_object(catalog, item, (size_t)position, 0)) return;
   if (!next_item(entry, ' ')) found->inherited_table |= revoked;
   else if (scope == QL_WHOLE_TABLE || (scope == QL_ONE_COLUMN && lists_column(entry, column))) found->inherited_column |= revoked;
 }
+
+static int is_one_of(const char *name, const char *const *names) {
+  while (*names && sqlite3_stricmp(name, *names) != 0) names++;
+  return *names != 0;
+}
+
+/* These decide which migrations run, so only a grant that names one can write it. `isMigrationHistory`
+** in the wire package has the same names. */
+static const char *const migration_histories[] = {"quorumlite_migrations", "__drizzle_migrations", "_prisma_migrations", 0};
 
 ql_rights ql_granted(const char *restriction, const char *schema, const char *catalog, const char *table, int scope,
                      const char *column) {
@@ -188,23 +204,19 @@ ql_rights ql_granted(const char *restriction, const char *schema, const char *ca
     } else {
       for (const char *item = first; item; item = next_item(item, ',')) {
         if (strncmp(item, id, ID_LENGTH) != 0) continue;
-        if (copied_position(id) >= 0) note_copy(&found, item, catalog, copied_position(id), entry, scope, column);
+        if (copied_position(id) >= 0) note_copy(&found, item, copied_position(id), entry, scope, column);
         else note_item(&found, item, entry, id[ID_LENGTH] != ' ', scope, column);
       }
     }
   }
   const int kept_by_table = ~(found.revoked_table | found.revoked_column | found.inherited_column);
-  const int kept_by_database = kept_by_table & ~found.inherited_table;
+  const int needs_name = is_one_of(table, migration_histories) ? QL_MAY_WRITE : 0;
+  const int kept_by_database = kept_by_table & ~(found.inherited_table | needs_name);
   return (ql_rights){
       .named = (ql_reads_schema(restriction, schema) ? QL_MAY_READ : 0) | (found.by_column & ~found.revoked_column),
       .by_table = (found.by_table & kept_by_table) | (found.by_all_tables & kept_by_database),
       .by_role = ql_role_of(restriction, schema) & kept_by_database,
   };
-}
-
-static int is_one_of(const char *name, const char *const *names) {
-  while (*names && sqlite3_stricmp(name, *names) != 0) names++;
-  return *names != 0;
 }
 
 /* These describe the schema, which every principal may read, or have a fixed value. */

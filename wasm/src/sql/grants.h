@@ -59,6 +59,8 @@ ql_rights ql_granted(const char *restriction, const char *schema, const char *ca
                      const char *column);
 /* Returns QL_MAY_* for the rights that are revoked on any existing object of a schema. */
 int ql_revoked_rights(const char *restriction, const char *schema, const char *catalog);
+/* Whether the principal's role writes the tables of a schema, and no object has or inherits a revocation. */
+int ql_writes_schema(const char *restriction, const char *schema, const char *catalog);
 int ql_is_granted_pragma(const char *name, const char *argument);
 int ql_is_granted_table_function(const char *name);
 

@@ -4,17 +4,26 @@ import type { Client, OperationOptions } from '@quorumlite/client'
 import { accessRequestsOf } from '@quorumlite/client/internal'
 import {
   bitsOf,
+  type CatalogEntry,
+  type PrincipalState,
   QuorumliteError,
   type RevocableObject,
   revocableObjects,
   type Revocation,
+  UNKNOWN_COLUMNS_ID,
+  UNKNOWN_TABLE_ID,
 } from '@quorumlite/wire'
+import { describePrincipals } from './effective-access.ts'
 import { inDatabase, readGrantCatalog } from './grant-catalog.ts'
 
-/** A grant or revocation that has ended. The names are those from before the restore. */
+/** A permission that a restore or a load has ended. */
 export interface DroppedPermission {
   readonly principal: string
-  readonly kind: 'grant' | 'revocation'
+  /**
+   * A `grant` or `revocation` has ended, and has the names from before the restore. With `access`, the
+   * principal lacks the role on a table or columns of the new content, which may have revoked data.
+   */
+  readonly kind: 'grant' | 'revocation' | 'access'
   readonly role: 'read' | 'write'
   readonly table: string
   /** Omitted if it concerns the whole table. */
@@ -34,20 +43,23 @@ export async function withDroppedPermissions<T>(
   options: OperationOptions,
   replace: () => Promise<T>,
 ): Promise<[T, DroppedPermission[] | undefined]> {
-  const readObjects = async (): Promise<ObjectsById> => {
-    const { entries } = await readGrantCatalog(client, database, options)
-    return Map.groupBy(entries.flatMap(revocableObjects), ({ id }) => id)
-  }
+  const readEntries = async (): Promise<readonly CatalogEntry[]> =>
+    (await readGrantCatalog(client, database, options)).entries
   // A database that is corrupt or does not exist can still be replaced.
   const list = await accessRequestsOf(client).listAccess(options).catch(unlessRefused)
   const holders = list?.principals.filter((it) =>
     [it.tableGrants, it.revocations].some((rules) => inDatabase(rules, database).length > 0),
   )
   if (!holders?.length) return [await replace(), holders && []]
-  const before = await readObjects().catch(unlessRefused)
+  const before = await readEntries().then(objectsById, unlessRefused)
   const result = await replace()
-  const after = await readObjects().catch(unlessRefused)
-  if (!before || !after) return [result, undefined]
+  const entries = await readEntries().catch(unlessRefused)
+  if (!before || !entries) return [result, undefined]
+  const withheld = await findWithheld(client, database, holders, entries, options).catch(
+    unlessRefused,
+  )
+  if (!withheld) return [result, undefined]
+  const after = objectsById(entries)
   const dropped = holders.flatMap(({ name: principal, tableGrants, revocations }) => {
     const lost = (kind: DroppedPermission['kind'], rules: readonly Revocation[] | undefined) =>
       inDatabase(rules, database)
@@ -55,7 +67,37 @@ export async function withDroppedPermissions<T>(
         .map((it) => ({ principal, kind, ...it }))
     return [...lost('grant', tableGrants), ...lost('revocation', revocations)]
   })
-  return [result, [...new Map(dropped.map((it) => [JSON.stringify(it), it])).values()]]
+  return [result, [...new Map(dropped.map((it) => [JSON.stringify(it), it])).values(), ...withheld]]
+}
+
+function objectsById(entries: readonly CatalogEntry[]): ObjectsById {
+  return Map.groupBy(entries.flatMap(revocableObjects), ({ id }) => id)
+}
+
+/** Returns the revocations that the tables with unidentified content inherit. */
+async function findWithheld(
+  client: Client,
+  database: string,
+  holders: readonly PrincipalState[],
+  entries: readonly CatalogEntry[],
+  options: OperationOptions,
+): Promise<DroppedPermission[]> {
+  const unknown = entries.filter(({ id }) => id === UNKNOWN_TABLE_ID || id === UNKNOWN_COLUMNS_ID)
+  const tables = new Set(unknown.map(({ table }) => table))
+  if (tables.size === 0) return []
+  const here = holders.map((it) => ({
+    ...it,
+    tableGrants: inDatabase(it.tableGrants, database),
+    revocations: inDatabase(it.revocations, database),
+  }))
+  const principals = await describePrincipals(client, here, options)
+  return principals.flatMap(({ name: principal, revocations = [] }) =>
+    revocations
+      .filter(({ table, inherited }) => inherited && tables.has(table))
+      .map(({ role, table, columns }) => {
+        return { principal, kind: 'access', role, table, ...(columns && { columns }) } as const
+      }),
+  )
 }
 
 /** A revocation lasts while any object inherits it. */

@@ -5,13 +5,14 @@ import {
   coversFutureColumns,
   type Grant,
   isGrantable,
+  isMigrationHistory,
   type PrincipalState,
   QuorumliteError,
   rolesOf,
 } from '@quorumlite/wire'
 import {
   type ColumnName,
-  findUnreadable,
+  findDenied,
   type GrantCatalog,
   inDatabase,
   listedColumns,
@@ -94,8 +95,9 @@ export async function describePrincipals(
       if (!catalog) continue
       for (const { principal } of holders) {
         const subject = { principal, database, catalog }
-        const named = namedRevocations(subject)
-        const revoked = [...named, ...(await inheritedRevocations(client, subject, named, options))]
+        const revoked = namedRevocations(subject)
+        for (const role of ['read', 'write'] as const)
+          revoked.push(...(await inheritedRevocations(client, subject, role, revoked, options)))
         described.set(`${principal.name} ${database}`, [tableGrantsOf(subject, revoked), revoked])
       }
     }
@@ -139,7 +141,8 @@ function tableGrantsOf(
       const columnsOf = (role: RevocationInfo['role']): Set<string> =>
         new Set(own.flatMap((it) => (it.role === role ? (it.columns ?? []) : [])))
       const hidden = columnsOf('read')
-      const role = onTable.length > 0 ? 'read' : grant.role
+      const needsName = grant.scope === 'allTables' && isMigrationHistory(table)
+      const role = onTable.length > 0 || needsName ? 'read' : grant.role
       const readOnly = role === 'write' ? columnsOf('write') : new Set<string>()
       const add = (
         as: typeof role,
@@ -190,39 +193,44 @@ function namedRevocations({ principal, database, catalog }: Subject): Revocation
   return [...infos.values()]
 }
 
-/** Finds what a broader grant would cover, if the principal had no revocations. */
+/** Finds on what else a broader grant would give `role`, if the principal had no revocations. */
 async function inheritedRevocations(
   client: Client,
   subject: Subject,
-  named: readonly RevocationInfo[],
+  role: RevocationInfo['role'],
+  known: readonly RevocationInfo[],
   options: OperationOptions,
 ): Promise<RevocationInfo[]> {
   const { principal, database, catalog } = subject
-  if (inDatabase(principal.revocations, database).length === 0) return []
-  const hasRole = rolesOf(principal).some((it) => it.database === database)
+  if (!inDatabase(principal.revocations, database).some((it) => it.role === role)) return []
+  const gives = (grant: { readonly role: string }): boolean =>
+    role === 'read' || grant.role !== 'read'
+  const hasRole = rolesOf(principal).some((it) => it.database === database && gives(it))
   const wholeIds = new Set(
     inDatabase(principal.tableGrants, database).flatMap((it) =>
-      coversFutureColumns(it) ? it.id : [],
+      coversFutureColumns(it) && gives(it) ? it.id : [],
     ),
   )
   const granted = new Set(catalog.entries.flatMap((it) => (wholeIds.has(it.id) ? it.table : [])))
   const heirs = new Set(catalog.entries.flatMap((it) => (isGrantable(it) ? [] : it.table)))
-  const unreadable = Map.groupBy(
-    named.filter(({ role }) => role === 'read'),
+  const denied = Map.groupBy(
+    known.filter((it) => role === 'write' || it.role === 'read'),
     ({ table }) => table,
   )
   const candidates = [...catalog.objects.values()].flatMap(({ name: table, type, columns }) => {
     if (!hasRole && !granted.has(table)) return []
     const isRevoked = (column: string): boolean =>
-      unreadable.get(table)?.some((it) => it.columns?.includes(column) ?? true) ?? false
+      denied.get(table)?.some((it) => it.columns?.includes(column) ?? true) ?? false
     return columns
-      .filter(([, isGenerated]) => isGenerated || type !== 'table' || heirs.has(table))
+      .filter(([, isGenerated]) =>
+        isGenerated || type !== 'table' ? role === 'read' : heirs.has(table),
+      )
       .flatMap(([column]): ColumnName[] => (isRevoked(column) ? [] : [[table, column]]))
   })
-  const found = await findUnreadable(client, subject, candidates, options)
+  const found = await findDenied(client, subject, role, candidates, options)
   return [...Map.groupBy(found, ([table]) => table)].map(([table, pairs]) => {
     const isAll = pairs.length === catalog.objects.get(table)!.columns.length
     const columns = !isAll && { columns: pairs.map(([, column]) => column) }
-    return { database, table, role: 'read', ...columns, inherited: true }
+    return { database, table, role, ...columns, inherited: true }
   })
 }

@@ -56,17 +56,24 @@ export async function readGrantCatalog(
   return { entries: parseCatalog(head[0] ?? ''), objects: new Map(objects), nonce: head[1] }
 }
 
-/** Asks SQLite, which enforces the grants, which of these columns the principal may not read. */
-export async function findUnreadable(
+/** Asks SQLite, which enforces the grants, on which of these columns the principal lacks a role. */
+export async function findDenied(
   client: Client,
   { principal, database }: { readonly principal: PrincipalState; readonly database: string },
+  wanted: Revocation['role'],
   columns: readonly ColumnName[],
   options: OperationOptions,
 ): Promise<ColumnName[]> {
   if (columns.length === 0) return []
-  const role = rolesOf(principal).some((it) => it.database === database) ? 'read' : undefined
-  const grants = inDatabase(principal.tableGrants, database)
+  // SQLite reports only what is readable, so it gets the rules for the wanted role as rules for reading.
+  const gives = ({ role }: { readonly role: string }): boolean =>
+    wanted === 'read' || role !== 'read'
+  const hasRole = rolesOf(principal).some((it) => it.database === database && gives(it))
+  const role = hasRole ? 'read' : undefined
+  const grants = inDatabase(principal.tableGrants, database).filter(gives)
   const revocations = inDatabase(principal.revocations, database)
+    .filter((it) => wanted === 'write' || it.role === 'read')
+    .map((it) => ({ ...it, role: 'read' }) as const)
   const main = { schema: 'main', readsAll: false, role, grants, revocations } as const
   const rows = await client
     .database(database)

@@ -13,19 +13,21 @@ import {
   checkPrincipalName,
   foldName,
   isGrantable,
+  isMigrationHistory,
   OptionError,
   type PrincipalState,
   QuorumliteError,
   quoteName,
   revocableObjects,
   type Revocation,
+  rolesOf,
   type TableAccess,
   type TableGrant,
 } from '@quorumlite/wire'
 import {
   bitAt,
   type ColumnName,
-  findUnreadable,
+  findDenied,
   type GrantCatalog,
   inDatabase,
   readGrantCatalog,
@@ -41,7 +43,8 @@ export interface RevokeOptions extends OperationOptions {
 export interface GrantOptions extends RevokeOptions {
   /**
    * Limits the grant to the tables that exist now, with their present and future columns. Views,
-   * virtual tables, quorumlite's own tables and everything that was revoked are left out.
+   * virtual tables, quorumlite's own tables and everything that was revoked are left out. With
+   * `write`, the migration history can be read, but not written.
    */
   readonly allTables?: boolean
 }
@@ -93,7 +96,11 @@ export async function toTableGrant(
   const { database, columns } = target
   const principal = await readPrincipal(client, target.principal, options)
   const catalog = await updateCatalog(client, target, options)
-  const tables = entriesOf(catalog, target)
+  const held = inDatabase(principal?.tableGrants, database)
+  // A service reads the history when it starts. A repeated grant also replaces the role on it.
+  const tables = entriesOf(catalog, target, ({ id, table }) => {
+    return isMigrationHistory(table) && (role === 'write' || held.some((it) => it.id === id))
+  })
   const objects = tables.flatMap((it) => catalog.objects.get(it[0]!.table) ?? [])
   if (columns && objects[0]?.type === 'virtual') {
     const message = `cannot grant single columns of virtual table ${quoteName(objects[0].name)}`
@@ -103,27 +110,45 @@ export async function toTableGrant(
   }
   const parts = partsOf(tables, columns)
   const ids = new Set(catalog.entries.map(({ id }) => id))
-  const held = inDatabase(principal?.tableGrants, database).map(({ id }) => id)
   const named = objects.flatMap(({ name, columns: all }) =>
     (columns ?? all.map(([it]) => it)).map((column): ColumnName => [name, column]),
   )
   const isWithheld =
     principal !== undefined &&
     target.tables !== undefined &&
-    inDatabase(principal.revocations, database).length > 0 &&
-    (objects.some(({ type }) => type !== 'table') ||
-      (await findUnreadable(client, { principal, database }, named, options)).length > 0)
+    (changesHistoryRole(principal, database, role, tables.flat()) ||
+      (inDatabase(principal.revocations, database).length > 0 &&
+        (objects.some(({ type }) => type !== 'table') ||
+          (await findDenied(client, { principal, database }, role, named, options)).length > 0)))
   const value = {
     ...describe(target),
     role,
     parts,
     otherIds: columns ? tables[0]!.map(({ id }) => id) : [],
-    obsolete: held.filter((id) => !ids.has(id)),
+    obsolete: held.flatMap(({ id }) => (ids.has(id) ? [] : id)),
     nonce: catalog.nonce,
     isWithheld,
     inherited: target.tables ? inheritedParts(catalog, tables, columns) : [],
   }
   return { kind: 'grantTable', value }
+}
+
+/** Whether a grant gives or ends the writing of a migration history, which no broader grant covers. */
+function changesHistoryRole(
+  principal: PrincipalState,
+  database: string,
+  role: TableGrant['role'],
+  entries: readonly CatalogEntry[],
+): boolean {
+  const ids = entries.flatMap(({ id, table }) => (isMigrationHistory(table) ? id : []))
+  const roles = rolesOf(principal).filter((it) => [database, ALL_DATABASES].includes(it.database))
+  if (ids.length === 0 || roles.some((it) => ['write', 'admin'].includes(it.role))) return false
+  if (role === 'write') return true
+  // Lowering the role stores a revocation, which a role on all databases rules out.
+  if (roles.some((it) => it.database === ALL_DATABASES)) return false
+  return inDatabase(principal.tableGrants, database).some(
+    (it) => it.role === 'write' && ids.includes(it.id),
+  )
 }
 
 export async function toTableRevocation(
@@ -188,8 +213,15 @@ async function updateCatalog(
   return readGrantCatalog(client, database, options)
 }
 
-/** Returns the entries of each table of the target. No list is empty. */
-function entriesOf(catalog: GrantCatalog, { database, tables }: Target): CatalogEntry[][] {
+/**
+ * Returns the entries of each table of the target. No list is empty. `includesOwn` says which of
+ * quorumlite's own tables belong to all tables.
+ */
+function entriesOf(
+  catalog: GrantCatalog,
+  { database, tables }: Target,
+  includesOwn: (entry: CatalogEntry) => boolean = () => false,
+): CatalogEntry[][] {
   const byTable = Map.groupBy(catalog.entries.filter(isGrantable), (it) => foldName(it.table))
   if (tables) {
     return [...new Set(tables.map(foldName))].map((table) => {
@@ -200,7 +232,8 @@ function entriesOf(catalog: GrantCatalog, { database, tables }: Target): Catalog
   }
   const all = [...byTable.values()].filter(([first]) => {
     const { table } = first!
-    return catalog.objects.get(table)?.type === 'table' && !table.startsWith(OWN_PREFIX)
+    if (catalog.objects.get(table)?.type !== 'table') return false
+    return !table.startsWith(OWN_PREFIX) || includesOwn(first!)
   })
   if (all.length > 0) return all
   throw new QuorumliteError('NOT_FOUND', `database '${database}' has no tables`)

@@ -7,7 +7,7 @@ import type { RestoreClusterOptions, RestoredCluster } from './restore-cluster.t
 interface RestoredInto extends base.RestoredDatabase {
   /**
    * With `replace`: the table grants and revocations that have ended, because the restored database
-   * lacks their objects. Omitted if the caller may not list permissions.
+   * lacks their objects, and the tables and columns that inherit a revocation instead. Omitted if the caller may not list permissions.
    */
   readonly droppedPermissions?: readonly DroppedPermission[]
 }

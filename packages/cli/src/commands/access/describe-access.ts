@@ -42,6 +42,6 @@ function toGrantRow(grant: TableGrantInfo): string[] {
 
 function toRevocationRow(revocation: RevocationInfo): string[] {
   const { role, inherited, database, columns = [] } = revocation
-  const what = role === 'write' ? 'write revoked' : inherited ? 'revoked (inherited)' : 'revoked'
+  const what = `${role === 'write' ? 'write ' : ''}revoked${inherited ? ' (inherited)' : ''}`
   return [what, database, revocation.table, columns.join(', ')]
 }

@@ -5,14 +5,24 @@ import type { Connection } from '@quorumlite/sqlite'
 import {
   CATALOG_SQL,
   type CatalogEntry,
+  copiedId,
+  foldName,
   formatCatalog,
   inheritedId,
   isGrantable,
+  revocableObjects,
   UNKNOWN_COLUMNS_ID,
   UNKNOWN_TABLE_ID,
 } from '@quorumlite/wire'
 import { isOrdinarySqlError, isUnreadable } from './errors.ts'
-import { grantableColumns, readCatalog, writeCatalog } from './grant-catalog.ts'
+import {
+  grantableColumns,
+  hadNames,
+  hashNames,
+  readCatalog,
+  schemaCookie,
+  writeCatalog,
+} from './grant-catalog.ts'
 import { textsOf } from './table-guard/schema-queries.ts'
 
 const OBJECTS = `SELECT s.name, t.type, s.sql FROM pragma_table_list t CROSS JOIN main.sqlite_schema s
@@ -31,6 +41,7 @@ interface SchemaObject {
 }
 
 interface Schema {
+  readonly cookie: number
   readonly catalog: readonly CatalogEntry[]
   readonly objects: ReadonlyMap<string, SchemaObject>
 }
@@ -62,7 +73,10 @@ export function carryCatalog(replaced: Connection): (file: Connection, clear: ()
     clear()
     const after = readSchema(file, catalog)
     file.begin()
-    writeCatalog(file, carry(before ?? onlyCataloged(after), after))
+    const entries = before
+      ? carry(before, withFirstEntries(before, after))
+      : carry(onlyCataloged(after), after)
+    writeCatalog(file, entries)
     file.commit()
   }
 }
@@ -91,8 +105,80 @@ function carry(before: Schema, after: Schema): CatalogEntry[] {
     const rest = columns.filter((it) => !known.has(it))
     return rest.length > 0 ? { id: UNKNOWN_COLUMNS_ID, table, columns: rest } : []
   })
-  const entries = [...carried, ...returned, ...unknown]
+  const entries = [...carried, ...returned, ...unknown, ...passByName(before, after, counterparts)]
   return [...new Map(entries.map((it) => [formatCatalog([it]), it])).values()]
+}
+
+/**
+ * A file from before a table's first grant or revocation has no id for it. The table is still identified
+ * if it has exactly the names that its entry was made for, and none of them stands for another object now.
+ */
+function withFirstEntries(before: Schema, after: Schema): Schema {
+  const counterparts = findCounterparts(before, after)
+  const taken = new Set([...counterparts.values()].map(({ name }) => name))
+  const isOpen = (it: SchemaObject): boolean =>
+    it.type === 'table' && it.entries.length === 0 && !taken.has(it.name)
+  const renamed = [...after.objects.values()].filter((it) => !before.objects.has(it.name))
+  const hashes = new Map<string, number>()
+  const found = [...before.objects.values()].flatMap((object) => {
+    const [entry] = object.entries
+    if (!entry || object.type !== 'table' || counterparts.has(object.name)) return []
+    const namesake = after.objects.get(object.name)
+    return (namesake ? [namesake] : renamed).filter(isOpen).flatMap((other) => {
+      const first = { table: other.name, columns: other.columns.slice(0, entry.columns.length) }
+      const key = `${first.columns.length} ${other.name}`
+      if (!hashes.has(key)) hashes.set(key, hashNames(first))
+      if (!hadNames(entry, hashes.get(key)!, before.cookie)) return []
+      const isReused = first.columns.some(
+        (it, i) => it !== entry.columns[i] && object.columns.includes(it),
+      )
+      return isReused ? [] : { id: entry.id, ...first }
+    })
+  })
+  const added = [...Map.groupBy(found, ({ table }) => table).values()].filter(
+    (it) => it.length === 1,
+  )
+  const objects = new Map(after.objects)
+  for (const entries of added) {
+    const { table } = entries[0]!
+    objects.set(table, { ...objects.get(table)!, entries })
+  }
+  return { ...after, catalog: [...after.catalog, ...added.flat()], objects }
+}
+
+/**
+ * A table that is not identified keeps the revocations of the table whose name it has, column by
+ * column, so that a grant on the table does not end them. A column with a new name may be any of them.
+ */
+function passByName(
+  before: Schema,
+  after: Schema,
+  counterparts: ReadonlyMap<string, Counterpart>,
+): CatalogEntry[] {
+  const taken = new Set([...counterparts.values()].map(({ name }) => name))
+  const lost = [...before.objects.values()].filter(({ name }) => !counterparts.has(name))
+  const namesakes = new Map(lost.map((it) => [foldName(it.name), it]))
+  const byTable = Map.groupBy(before.catalog, ({ table }) => table)
+  const ids = new Set(before.catalog.filter(isGrantable).map(({ id }) => id))
+  const isBackup = after.catalog.some(({ id }) => ids.has(id))
+  return [...after.objects.values()].flatMap(({ name: table, type, columns, entries }) => {
+    const namesake = namesakes.get(foldName(table))
+    // In a backup of this database, a table with another id is another table.
+    if (!namesake || type !== 'table' || taken.has(table) || (isBackup && entries.length > 0))
+      return []
+    const own = byTable.get(namesake.name) ?? []
+    const names = new Map(columns.map((it) => [foldName(it), it]))
+    const kept = own.flatMap(revocableObjects).flatMap(({ id, bit, column }) => {
+      const name = column === undefined ? undefined : names.get(foldName(column))
+      if (column !== undefined && name === undefined) return []
+      const position = bit.toString(2).length - 1
+      return { id: copiedId(id, position), table, columns: name === undefined ? [] : [name] }
+    })
+    const doubtful = own.flatMap((it) => (it.id === UNKNOWN_COLUMNS_ID ? it.columns : []))
+    for (const it of namesake.columns) if (!doubtful.includes(it)) names.delete(foldName(it))
+    const rest = [...names.values()]
+    return rest.length > 0 ? [...kept, { id: UNKNOWN_COLUMNS_ID, table, columns: rest }] : kept
+  })
 }
 
 /** An id in both catalogs identifies an object. Only objects without one are compared by name. */
@@ -151,13 +237,14 @@ function readSchema(connection: Connection, catalog: readonly CatalogEntry[]): S
     const columns = grantableColumns(connection, name)
     return [name, { name, type, sql, columns, entries: byTable.get(name) ?? [] }] as const
   })
-  return { catalog, objects: new Map(objects) }
+  return { cookie: schemaCookie(connection), catalog, objects: new Map(objects) }
 }
 
 /** Stands for an unreadable database, of which only the file's own catalog tells anything. */
-function onlyCataloged({ catalog, objects }: Schema): Schema {
+function onlyCataloged({ cookie, catalog, objects }: Schema): Schema {
   const cataloged = [...objects].filter(([, { entries }]) => entries.length > 0)
   return {
+    cookie,
     catalog,
     objects: new Map(cataloged.map(([name, it]) => [name, { ...it, columns: [] }])),
   }

@@ -25,6 +25,8 @@ const COLUMNS = `SELECT name FROM pragma_table_xinfo(?1, 'main') WHERE hidden <>
 const TABLES = `SELECT name FROM pragma_table_list
   WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' ORDER BY name`
 
+const ID_COUNT = 2 ** 48
+
 export function readCatalog(connection: Connection): CatalogEntry[] {
   return parseCatalog(textsOf(connection, CATALOG_SQL)[0] ?? '')
 }
@@ -81,6 +83,19 @@ function grantableName(connection: Connection, name: string): string {
   })
 }
 
+/** An entry's id is this hash of its first names, plus the schema cookie of that time. */
+export function hashNames({ table, columns }: Omit<CatalogEntry, 'id'>): number {
+  return createHash('sha256')
+    .update(JSON.stringify([table, columns]))
+    .digest()
+    .readUIntBE(0, 6)
+}
+
+/** Whether the entry was made for the names that have this hash. `cookie` is the current one. */
+export function hadNames({ id }: CatalogEntry, hash: number, cookie: number): boolean {
+  return (Number.parseInt(id, 16) - hash + ID_COUNT) % ID_COUNT <= cookie >>> 0
+}
+
 /** Gives ids to the columns that have none yet. */
 function addToCatalog(connection: Connection, tables: readonly string[]): void {
   const entries = readCatalog(connection)
@@ -92,8 +107,8 @@ function addToCatalog(connection: Connection, tables: readonly string[]): void {
     while (added.length > 0) {
       const entry = { table, columns: added.splice(0, ENTRY_COLUMNS_MAX) }
       // The cookie never repeats, except after a restore. The names then keep the ids apart.
-      const hash = createHash('sha256').update(JSON.stringify([cookie, entry]))
-      entries.push({ id: hash.digest('hex').slice(0, 12), ...entry })
+      const id = (hashNames(entry) + (cookie >>> 0)) % ID_COUNT
+      entries.push({ id: id.toString(16).padStart(12, '0'), ...entry })
     }
   }
   if (entries.length > count) writeCatalog(connection, entries)

@@ -1,6 +1,7 @@
 // Hints that suggest alternatives to rejected statements. docs/reference/pragmas.md quotes the
 // pragma hints, and pragmas.test.ts checks that they match.
 import { SETTINGS } from '@quorumlite/sqlite'
+import { isMigrationHistory } from '@quorumlite/wire'
 
 export const TRANSACTION_HINT =
   'Send the statements together with batch(), or use transaction(). Each request can commit at most once.'
@@ -65,6 +66,7 @@ const PRAGMA_HINTS: readonly (readonly [names: readonly string[], hint: string])
   ],
 ]
 
+const DENIED_WRITE = /^permission denied to (?:insert into|update|delete from) table (.+)$/
 const ALL_COLUMNS = /(?:\b(?:select|distinct|all|returning)|[,.])\s*\*/i
 
 /** Returns the hint for a statement that table grants do not allow. */
@@ -77,6 +79,8 @@ export function denialHint(message: string, sql: string): string {
 function remedyFor(message: string, sql: string): string {
   if (message.startsWith('permission denied to run '))
     return "Table grants and the role 'write-data' never allow this statement. A schema change requires the role 'write' on the whole database."
+  if (isMigrationHistory(DENIED_WRITE.exec(message)?.[1] ?? ''))
+    return "Changing a migration history requires the role 'write' on the whole database, or a grant that names the table."
   if (message.startsWith('permission denied to delete from '))
     return "Deleting or replacing rows requires the role 'write' on the whole table, granted without --columns, and none of its columns may be revoked."
   if (message.startsWith('permission denied to read database '))

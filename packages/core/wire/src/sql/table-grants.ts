@@ -92,6 +92,11 @@ export function isGrantable({ id }: Pick<CatalogEntry, 'id'>): boolean {
   return GRANT_ID.test(id)
 }
 
+/** Whether only a grant that names a table can write it. grants.c has the same names. */
+export function isMigrationHistory(table: string): boolean {
+  return /^(quorumlite|__drizzle|_prisma)_migrations$/i.test(table)
+}
+
 const DROPPED = '-'
 
 export function formatCatalog(entries: readonly CatalogEntry[]): string {
