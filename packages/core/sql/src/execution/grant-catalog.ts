@@ -27,8 +27,12 @@ const TABLES = `SELECT name FROM pragma_table_list
 
 const ID_COUNT = 2 ** 48
 
+const DEFINITION = `SELECT sql FROM main.sqlite_schema WHERE name = '${GRANTABLE_TABLE}'`
+
+/** Uses no virtual table, because the running transaction would then count as having read anything. */
 export function readCatalog(connection: Connection): CatalogEntry[] {
-  return parseCatalog(textsOf(connection, CATALOG_SQL)[0] ?? '')
+  const [definition = ''] = textsOf(connection, DEFINITION)
+  return parseCatalog(/'(.*)'/s.exec(definition)?.[1] ?? '')
 }
 
 /** Replaces the catalog, within a transaction. It is a schema change, unless nothing differs. */
