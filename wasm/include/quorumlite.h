@@ -420,6 +420,8 @@ int QL_EXPORT(ql_conn_has_inserted)(sqlite3 *conn);
 /* Between these calls, statements record what they read and write. The second one returns the
 ** ql_footprint of src/sql/footprint.h. */
 void QL_EXPORT(ql_footprint_begin)(void);
+/* Suspends or resumes the recording, and returns whether it was on. */
+int QL_EXPORT(ql_footprint_enable)(int on);
 const void *QL_EXPORT(ql_footprint_end)(void);
 
 /* Allows temporary objects of up to `pages_max` pages, until ql_conn_reset. The reset does not remove such objects,

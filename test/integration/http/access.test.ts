@@ -33,7 +33,7 @@ const PUBLIC =
 /** They show only what the token may see. */
 const FOR_ANY_TOKEN = /^GET (\/d\/:database)?\/(status|nodes|api\/(me|cluster|databases|activity))$/
 /** They need `read`. */
-const FOR_READERS = /( \/api\/databases\/:database\/(live|changes)|\/dump)$/
+const FOR_READERS = /( \/api\/databases\/:database\/(live|changes|grants)|\/dump)$/
 /** They report a refusal within their response. */
 const FOR_SQL = /\/(pipeline|cursor|v1\/(execute|batch)|db\/(execute|query|request|load))$/
 
@@ -148,6 +148,7 @@ function bodiesOf(route: string, file: Buffer): unknown[] {
       { role: 'write', database: 'shop', table: 'customer' },
     ],
     'POST /api/principals/:principal/revoke-table': [{ database: 'shop', table: 'customer' }],
+    'POST /api/principals/:principal/grant-all-tables': [{ role: 'write', database: 'shop' }],
     'PUT /api/principals/:principal/audit': [{ audit: true }],
     'POST /api/tokens': [{ principal: 'victim' }],
     'POST /api/archive/restores': [{ id: 'any', as: 'stolen' }],
@@ -405,9 +406,12 @@ test(`${MALFORMED_REQUESTS} malformed requests get no status 500, and change not
 })
 
 test('with all permissions, the requests of these tests are accepted', async () => {
-  // A table grant is refused once the principal is an admin of the whole database.
-  const isLate = ({ method, body, route }: Sample): number =>
-    method === 'DELETE' ? 2 : Buffer.isBuffer(body) ? 1 : route.endsWith('-table') ? -1 : 0
+  // An admin of the whole database can have neither table grants nor revocations.
+  const first = ['revoke-table', 'grant-table', 'grant-all-tables']
+  const isLate = ({ method, body, route }: Sample): number => {
+    const at = first.indexOf(route.split('/').at(-1)!)
+    return at >= 0 ? at - first.length : method === 'DELETE' ? 2 : Number(Buffer.isBuffer(body))
+  }
   const outcomes = []
   for (const sample of samples.toSorted((a, b) => isLate(a) - isLate(b))) {
     const { status, text } = await call(sample, `Bearer ${tokens.root}`)

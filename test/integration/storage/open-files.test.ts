@@ -7,7 +7,7 @@ import { readdirSync, readlinkSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { setDataAside, verifyDirectory } from '@quorumlite/node'
-import { type Client, open, type Quorumlite } from 'quorumlite'
+import { open, type Quorumlite } from 'quorumlite'
 import { type Archive, backup, openArchive } from 'quorumlite/archive'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 
@@ -78,13 +78,11 @@ test('a past database can be opened, and leaves no files behind', async () => {
 test('a restore whose upload stops halfway reports the cause, and leaves no files behind', async () => {
   const scratchDirectory = makeDirectory('scratch', root)
   const cause = new Error('the connection was lost')
-  const client = {
-    databases: () => source.client.databases(),
-    async importDatabase(_name: string, file: { stream(): AsyncIterable<Uint8Array> }) {
-      await file.stream()[Symbol.asyncIterator]().next()
-      throw cause
-    },
-  } as unknown as Client
+  const { client } = source
+  using _ = vi.spyOn(client, 'importDatabase').mockImplementation(async (_name, file) => {
+    await (file as { stream(): AsyncIterable<Uint8Array> }).stream()[Symbol.asyncIterator]().next()
+    throw cause
+  })
   await expect(
     archive.restoreInto(client, 'main', { replace: true, scratchDirectory }),
   ).rejects.toBe(cause)

@@ -17,12 +17,20 @@ void ql_footprint_begin(void) {
   it->is_recording = 1;
 }
 
+int ql_footprint_enable(int on) {
+  const int was_on = ql_current_footprint.is_recording;
+  ql_current_footprint.is_recording = on;
+  return was_on;
+}
+
 const void *ql_footprint_end(void) {
   ql_current_footprint.is_recording = 0;
   return &ql_current_footprint;
 }
 
-void ql_note_unknown(int kinds) { ql_current_footprint.unknown |= (uint32_t)kinds; }
+void ql_note_unknown(int kinds) {
+  if (ql_current_footprint.is_recording) ql_current_footprint.unknown |= (uint32_t)kinds;
+}
 
 void ql_note_item(int kind, uint64_t hash) {
   ql_footprint *it = &ql_current_footprint;

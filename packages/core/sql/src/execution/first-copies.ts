@@ -24,7 +24,7 @@ const cleared = new WeakMap<Statement, number>()
 export function isFirstCopy(connection: Connection, statement: Statement): boolean {
   const { compilations } = statement
   if (cleared.get(statement) === compilations) return false
-  if (fillsAwaitingColumn(connection, statement.sql)) return true
+  if (connection.inspectSchema(() => fillsAwaitingColumn(connection, statement.sql))) return true
   cleared.set(statement, compilations)
   return false
 }

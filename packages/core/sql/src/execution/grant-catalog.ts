@@ -27,12 +27,8 @@ const TABLES = `SELECT name FROM pragma_table_list
 
 const ID_COUNT = 2 ** 48
 
-const DEFINITION = `SELECT sql FROM main.sqlite_schema WHERE name = '${GRANTABLE_TABLE}'`
-
-/** Uses no virtual table, because the running transaction would then count as having read anything. */
 export function readCatalog(connection: Connection): CatalogEntry[] {
-  const [definition = ''] = textsOf(connection, DEFINITION)
-  return parseCatalog(/'(.*)'/s.exec(definition)?.[1] ?? '')
+  return parseCatalog(connection.inspectSchema(() => textsOf(connection, CATALOG_SQL))[0] ?? '')
 }
 
 /** Replaces the catalog, within a transaction. It is a schema change, unless nothing differs. */

@@ -132,6 +132,11 @@ export interface Connection extends Disposable {
    */
   refuseForeignKeyActions(refuses?: boolean): void
   /**
+   * Keeps the queries of `inspect`, which must read only the schema, out of the footprint. A pragma
+   * function would otherwise count as having read anything.
+   */
+  inspectSchema<T>(inspect: () => T): T
+  /**
    * Whether SQL text may contain BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE. Default: false;
    * `unrestricted`: true.
    */

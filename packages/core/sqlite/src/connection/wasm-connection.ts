@@ -253,6 +253,15 @@ export class WasmConnection implements Connection, StatementConnection {
     if (code !== SQLITE_OK) throw this.error(code)
   }
 
+  inspectSchema<T>(inspect: () => T): T {
+    const wasRecording = this.runtime.exports.ql_footprint_enable(0)
+    try {
+      return inspect()
+    } finally {
+      if (!this.closed) this.runtime.exports.ql_footprint_enable(wasRecording)
+    }
+  }
+
   refuseForeignKeyActions(refuses: boolean = true): void {
     // This setting has no pragma, and its number follows those of the settings that do.
     const code = this.runtime.exports.ql_conn_set(

@@ -194,6 +194,7 @@ export interface Exports {
   ql_conn_profile(connection: Pointer, profile: number): number
   ql_conn_allow_transactions(connection: Pointer, allow: number): void
   ql_footprint_begin(): void
+  ql_footprint_enable(on: number): number
   ql_footprint_end(): Pointer
   ql_conn_has_inserted(connection: Pointer): number
   ql_conn_choose_keys(connection: Pointer, chooses: number): void

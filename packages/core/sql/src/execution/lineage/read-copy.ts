@@ -43,7 +43,9 @@ const SCHEMAS_WITH = "SELECT schema FROM temp.pragma_table_list(?) WHERE type <>
  */
 export function readCopy(connection: Connection, sql: string): Copy | undefined {
   const statement = parseCopy(sql)
-  return statement && unlessInvalid(() => analyze(connection, statement))
+  return (
+    statement && connection.inspectSchema(() => unlessInvalid(() => analyze(connection, statement)))
+  )
 }
 
 function analyze(connection: Connection, statement: CopyStatement): Copy | undefined {
