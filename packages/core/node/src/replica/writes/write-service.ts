@@ -361,7 +361,7 @@ export class WriteService {
       void this.#trimFeed(trim, term).then(() =>
         // The driver repeats the request, and the next leader then empties the feed.
         isOpen && this.term === term
-          ? respond({ ...outcome, index: state.appliedIndex })
+          ? respond(outcome)
           : respond({ kind: 'failure', error: this.#notLeader() }),
       )
     }
