@@ -1,6 +1,6 @@
 // Divides a statement that SQLite has compiled along its parentheses.
 
-import { type SqlToken, tokenize } from '../browser/tokenizer.ts'
+import { type SqlToken, tokenize } from './tokenizer.ts'
 
 /** A CREATE statement around its first list: that of the columns, or of a module's arguments. */
 export interface SplitDefinition {
