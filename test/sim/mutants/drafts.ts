@@ -56,6 +56,11 @@ export const DRAFT_MUTANTS: readonly Mutant[] = [
         'covered = beginIndex - 1',
         'covered += 0',
       ],
+      'a peer keeps the commits that an adoption has undone': [
+        'node/src/replica/snapshot/page-diff.ts',
+        'hasAnyPage(targetChanges, firstPgno, lastPgno)',
+        'hasAnyPage(targetChanges, firstPgno, 0)',
+      ],
     },
   }),
   ...mutantsOfTests('test/integration/writes/large-commits.test.ts', {

@@ -2962,6 +2962,11 @@ export interface DraftState {
   /** The state of the draft. Its name is empty, and `createdIndex` is the index of its BeginDraft. */
   readonly content: DatabaseState
   readonly target: number
+  /**
+   * The target's pages that were written or removed since BeginDraft. Page N is bit N % 8 of byte
+   * N / 8 % 65536. Pages that the target did not have at BeginDraft may be left out.
+   */
+  readonly targetChanges?: Uint8Array | undefined
 }
 
 export declare const DraftState: MessageCodec<DraftState>
@@ -2975,6 +2980,11 @@ export interface Adoption {
   readonly database: number
   readonly beginIndex: number
   readonly adoptIndex: number
+  /**
+   * The draft's final `targetChanges`. These pages have changed at `adoptIndex`, even if the
+   * draft has never written them.
+   */
+  readonly targetChanges?: Uint8Array | undefined
 }
 
 export declare const Adoption: MessageCodec<Adoption>

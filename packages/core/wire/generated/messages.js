@@ -16002,6 +16002,7 @@ export const DraftState = {
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.content != null) DatabaseState.encode(m.content, w.uint32(10).fork(), q + 1).ldelim()
     if (m.target != null && m.target !== 0) w.uint32(16).uint64(m.target)
+    if (m.targetChanges != null && m.targetChanges.length) w.uint32(26).bytes(m.targetChanges)
 
     return w
   },
@@ -16033,6 +16034,12 @@ export const DraftState = {
           else m.target = 0
           continue
         }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.targetChanges = v
+          else delete m.targetChanges
+          continue
+        }
       }
       r.skipType(u, q, t)
     }
@@ -16054,6 +16061,7 @@ export const Adoption = {
     if (m.database != null && m.database !== 0) w.uint32(8).uint64(m.database)
     if (m.beginIndex != null && m.beginIndex !== 0) w.uint32(16).uint64(m.beginIndex)
     if (m.adoptIndex != null && m.adoptIndex !== 0) w.uint32(24).uint64(m.adoptIndex)
+    if (m.targetChanges != null && m.targetChanges.length) w.uint32(34).bytes(m.targetChanges)
 
     return w
   },
@@ -16090,6 +16098,12 @@ export const Adoption = {
           if (u !== 0) break
           if ((v = r.uint64()) !== 0) m.adoptIndex = v
           else m.adoptIndex = 0
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.targetChanges = v
+          else delete m.targetChanges
           continue
         }
       }

@@ -53,6 +53,9 @@ export const FOREIGN_KEY_REPORTS_VERSION = 8
 /** From this cluster version on, new access gets a key for its cursors of the change feed. */
 export const FEED_KEYS_VERSION = 8
 
+/** From this cluster version on, a draft can be adopted although its target has changed meanwhile. */
+export const ONLINE_DRAFTS_VERSION = 8
+
 /** The highest cluster version of this code. */
 export const CLUSTER_VERSION: number = CLUSTER_FORMATS.length - 1
 

@@ -191,6 +191,13 @@ export async function readNeeds(
   const roots: ArchiveCatalog[] = []
   for (const name of all)
     if (name.generation === generation) roots.push(await readCatalog(layout, name))
+  // A draft is restored from the files that its target had before the draft began.
+  const parents = all.filter((name) => name.generation === generation - 1)
+  if (
+    parents.length > 0 &&
+    roots.some(({ databases }) => databases.some((it) => it.base.openDraft))
+  )
+    return readNeeds(layout, parents, all)
   const lookups = roots.map(({ databases, lastDatabaseId }) => {
     const txids = new Map(databases.map(({ id, base }) => [id, base.snapshotTxid]))
     return (id: number): number => txids.get(id) ?? (id > lastDatabaseId ? 0 : Infinity)

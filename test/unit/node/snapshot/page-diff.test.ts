@@ -14,9 +14,7 @@ function range(first: number, last: number): number[] {
 function change(history: History, random: Random): void {
   const between = (min: number, max: number): number => randomInteger(random, min, max)
   const { databases } = history
-  const drawn = databases[between(0, Math.max(0, databases.length - 1))]
-  // A database does not change while it has a draft.
-  const database = databases.find(({ target }) => drawn && target === drawn.id) ?? drawn
+  const database = databases[between(0, Math.max(0, databases.length - 1))]
   if (database && random.next() < 0.15) {
     if (database.target) return history.adopt(database)
     if (random.next() < 0.7) return void history.create(database, database.id)
@@ -94,8 +92,8 @@ test('the sender reads only the changed pages and the map blocks above them', as
 })
 
 test.each([
-  ['before the draft', 0, 3],
-  ['while the draft was open', 1, 3],
+  ['before the draft', 0, 4],
+  ['while the draft was open', 1, 4],
   ['after the adoption', 2, 0],
 ])(
   'a peer with a checkpoint from %s gets the adopted pages, and no others',
@@ -108,6 +106,7 @@ test.each([
       () => [target, other].forEach((id) => history.commit(id, 64, range(1, 64))),
       () => {
         history.commit(history.create(history.databases[0], target), 65, [1, 30, 65])
+        history.commit(target, 66, [1, 12, 66])
         history.commit(other, 64, at === 0 ? [] : [5])
       },
       () => history.adopt(history.databases[2]!),

@@ -10,6 +10,10 @@ import {
   PageChunkEncoder,
 } from '../../../../packages/core/node/src/replica/snapshot/page-chunk-codec.ts'
 import { diffPages } from '../../../../packages/core/node/src/replica/snapshot/page-diff.ts'
+import {
+  addPages,
+  createBitmap,
+} from '../../../../packages/core/node/src/replica/state-machine/page-bitmap.ts'
 
 export interface ModelDatabase {
   readonly id: number
@@ -65,8 +69,20 @@ export class History {
     const databases = this.databases
       .filter((each) => each.id !== id)
       .map((each) => (each.id === target ? { ...each, pageCount, pages } : each))
+    const [first, ...later] = this.entries
+      .slice(id)
+      .map((entry) => entry.databases.find((each) => each.id === target)!)
+    const targetChanges = createBitmap(first!.pageCount)
+    for (let pgno = 1; pgno <= first!.pageCount; pgno++)
+      if (later.some((it) => it.pageCount < pgno || it.pages.get(pgno) !== first!.pages.get(pgno)))
+        addPages(targetChanges, pgno, pgno)
     this.entries.push({ changes, databases })
-    this.adoptions.push({ database: target!, beginIndex: id, adoptIndex: this.index })
+    this.adoptions.push({
+      database: target!,
+      beginIndex: id,
+      adoptIndex: this.index,
+      targetChanges,
+    })
   }
 
   commit(id: number, pageCount: number, written: readonly number[]): void {

@@ -20,6 +20,7 @@ export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
     drafts: (state.drafts ?? []).map((draft) => ({
       content: writeDatabaseState(draft),
       target: draft.target,
+      targetChanges: draft.targetChanges,
     })),
   })
 }
@@ -42,7 +43,7 @@ export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
     confState,
     databases: state.databases.map(readDatabaseState),
     ...(drafts && {
-      drafts: drafts.map(({ content, target }) => ({ ...readDatabaseState(content), target })),
+      drafts: drafts.map(({ content, ...draft }) => ({ ...readDatabaseState(content), ...draft })),
     }),
     principals: state.principals.map(readPrincipalState),
     tokens: state.tokens.map(readTokenState),

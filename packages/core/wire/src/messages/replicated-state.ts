@@ -27,6 +27,8 @@ export interface DatabaseState extends Omit<pb.DatabaseState, 'checksum'> {
 export interface DraftState extends DatabaseState {
   /** The id of the database that will adopt this draft. */
   readonly target: number
+  /** A bitmap of the target's pages that have changed since the draft began. */
+  readonly targetChanges?: Uint8Array | undefined
 }
 
 /** The context of every configuration change that adds or changes a member. */

@@ -98,6 +98,11 @@ export interface Base extends Pick<StoredDatabase, 'sequence' | 'pageCount' | 'c
    */
   readonly segment: number
   /**
+   * The id of the database's latest open draft when its last file was written, if it had one. That
+   * draft may have begun as a copy of an earlier state, which only an earlier catalog has.
+   */
+  readonly openDraft?: number | undefined
+  /**
    * The ranges of pages that were allocated but never written, each as its first page and its
    * length.
    */
@@ -170,6 +175,7 @@ const BASE = v.pipe(
     checksum: CHECKSUM,
     index: COUNT,
     segment: COUNT,
+    openDraft: v.optional(integer(1)),
     holes: list(HOLE, DATABASE_PAGES_MAX),
     // The pattern matches the 4096 bytes of a page in base64.
     lockPage: v.optional(text(/^[\w+/]{5462}==$/)),

@@ -8,7 +8,7 @@ import { ArchiveError, isDamage } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
 import type { Moment } from '../api/results.ts'
 import type { LtxFile } from '../ltx/ltx-file.ts'
-import type { ArchiveCatalog, CatalogEntry, ClockStep } from '../objects/catalog.ts'
+import type { ArchiveCatalog, Base, CatalogEntry, ClockStep } from '../objects/catalog.ts'
 import type { CatalogName } from '../objects/object-layout.ts'
 import { clockStepsOf, momentsOf, sectionsOf } from '../objects/segment.ts'
 import type { LogEvent, Section, Segment } from '../objects/segment.ts'
@@ -210,9 +210,12 @@ export class PastState {
     const parts: Step[][] = []
     let [id, through] = [databaseId, this.moment.index]
     let root: CatalogEntry | undefined
+    let copy: StoredDatabase | undefined
     for (;;) {
       await this.load([id])
       const entry = this.#entries.get(id)
+      if (entry && copy && entry.base.index > through && !isSameContent(entry.base, copy))
+        return this.#planFromEarlierCatalog(databaseId)
       const origin = this.#index.origin(id, entry?.base.index ?? 0, through)
       const after = origin?.index ?? entry?.base.index ?? 0
       const gap = this.#index.gapIn(after, through)
@@ -223,6 +226,7 @@ export class PastState {
       if (!origin) root = entry
       if (!origin || !('sourceId' in origin)) break
       id = origin.sourceId
+      copy = origin.database
       // The source did not change at the index of the copy. Excluding that index guarantees that
       // this loop ends, even if forged copies form a cycle.
       through = origin.index - 1
@@ -232,6 +236,14 @@ export class PastState {
     const files = root ? await this.#reader.files(root) : []
     const catalogKey = this.#reader.layout.catalog(this.catalog)
     return { database: await this.describe(databaseId), root, files, steps, catalogKey }
+  }
+
+  /** For a draft that was copied from an older state of its target than this catalog has files for. */
+  async #planFromEarlierCatalog(databaseId: number): Promise<RestorePlan> {
+    const name = await this.#reader.findCatalog(({ index }) => index < this.catalog.index)
+    if (!name) throw lacksStart(this.moment)
+    const earlier = await PastState.at(this.#reader, name, { index: this.moment.index })
+    return earlier.plan(databaseId)
   }
 
   /**
@@ -323,6 +335,10 @@ function advance(start: Moment, segment: Segment, target: Target): Moment {
 function isUpTo(moment: Moment, { index = Infinity, timeMs = Infinity, within }: Target): boolean {
   if (moment.index < (within?.first ?? 0)) return true
   return moment.index <= Math.min(index, within?.last ?? Infinity) && moment.timeMs <= timeMs
+}
+
+function isSameContent(base: Base, database: StoredDatabase): boolean {
+  return base.checksum === database.checksum && base.pageCount === database.pageCount
 }
 
 function overlaps(segment: Segment, after: number, through: number): boolean {

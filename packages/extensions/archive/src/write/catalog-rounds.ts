@@ -112,8 +112,9 @@ export class Rounds {
     return this.#log.notes.some(({ events }) =>
       events.some(({ kind, index, database }) => {
         if (index <= known) return false
-        if (kind === 'adopted') return this.#isCutOff(this.#bases.get(database.id))
-        return kind === 'settings' && !database
+        if (kind !== 'adopted') return kind === 'settings' && !database
+        const base = this.#bases.get(database.id)
+        return this.#isCutOff(base) || base!.openDraft !== undefined
       }),
     )
   }
@@ -159,9 +160,9 @@ export class Rounds {
       throw new HistoryDiverged(layout)
     const isNew = head.position.index !== parent?.index
     this.#renewed = this.#chooseRenewed(head, askedMs, options.keepMs)
-    const deferred = this.#defer(head, damage ? Infinity : options.filesMax)
-    const hasWork = head.databases.some((each) => this.#needsFile(each) && !deferred.has(each.id))
-    if (hasWork) head = await this.#writeFiles(head, deferred, options)
+    const deferred = damage ? undefined : this.#defer(head, options.filesMax)
+    if (this.#chooseWritten(head, deferred).size > 0)
+      head = await this.#writeFiles(head, deferred, options)
     await (isStale ? this.#log.skipTo(head) : this.#log.reach(head.position.index))
     const hasVerified = this.verification !== parent?.verification
     const hasNews = isNew || this.#unnamed.size > 0 || !!damage || hasVerified
@@ -249,37 +250,67 @@ export class Rounds {
   }
 
   /**
+   * Returns the databases that need a file, but can be restored without it for now. That excludes
+   * one whose last file is from the middle of a draft that has ended, because the archive may lack
+   * the start of that draft.
+   */
+  #optionalFiles({ databases }: Catalog): StoredDatabase[] {
+    const ids = new Set(databases.map(({ id }) => id))
+    return databases.filter((each) => {
+      const base = this.#bases.get(each.id)
+      return this.#needsFile(each) && !this.#isCutOff(base) && ids.has(base!.openDraft ?? each.id)
+    })
+  }
+
+  /**
    * Returns the databases that exceed `filesMax` and wait for a later round. Those whose files are
    * the most recent wait.
    */
-  #defer({ databases }: Catalog, filesMax: number): Set<number> {
+  #defer(head: Catalog, filesMax: number): Set<number> {
     // Databases that are due for a snapshot come first. The base index of an unchanged database
     // advances with each catalog, so by that index it would never be next.
     const rank = ({ id }: StoredDatabase): number =>
       this.#renewed.has(id) ? 0 : this.#bases.get(id)!.index
-    const waiting = databases
-      .filter((each) => this.#needsFile(each) && !this.#isCutOff(this.#bases.get(each.id)))
-      .toSorted((a, b) => rank(a) - rank(b))
+    const waiting = this.#optionalFiles(head).toSorted((a, b) => rank(a) - rank(b))
     return new Set(waiting.slice(filesMax).map(({ id }) => id))
   }
 
-  #writeFiles(probe: Catalog, deferred: Set<number>, options: RoundOptions): Promise<Catalog> {
+  /**
+   * Returns the databases that get a file at this state. A database with an open draft waits,
+   * because a restore builds the draft on the state from which it was copied. A repair passes no
+   * `deferred`, and nothing waits then.
+   */
+  #chooseWritten(head: Catalog, deferred: ReadonlySet<number> | undefined): Set<number> {
+    const written = new Set(head.databases.filter((it) => this.#needsFile(it)).map(({ id }) => id))
+    if (!deferred) return written
+    const drafts = latestDrafts(head)
+    for (const { id } of this.#optionalFiles(head)) if (drafts.has(id)) written.delete(id)
+    return written.difference(deferred)
+  }
+
+  #writeFiles(
+    probe: Catalog,
+    deferred: ReadonlySet<number> | undefined,
+    options: RoundOptions,
+  ): Promise<Catalog> {
     const { client, source, layout } = this.#context
     const since = new Map<number, number>()
+    const expected = this.#chooseWritten(probe, deferred)
+    const waiting = new Set<number>()
     for (const database of probe.databases) {
-      const base = this.#bases.get(database.id)
-      // For deferred databases and drafts, only changes after the probe are requested. That is next
+      const { id, draftOf } = database
+      const base = this.#bases.get(id)
+      if (this.#needsFile(database) && !expected.has(id)) waiting.add(id)
+      // For waiting databases and drafts, only changes after the probe are requested. That is next
       // to nothing, and it is ignored.
-      if (deferred.has(database.id) || database.draftOf !== undefined)
-        since.set(database.id, probe.position.index)
-      else if (base && !this.#needsSnapshot(database, base)) since.set(database.id, base.index)
+      if (waiting.has(id) || draftOf !== undefined) since.set(id, probe.position.index)
+      else if (base && !this.#needsSnapshot(database, base)) since.set(id, base.index)
     }
-    // The pages are read from the node that answered the probe, which can reuse the checkpoint that
-    // it made for that.
+    // The pages are read from the node that answered the probe, which has reached its position.
     const request = { ...source, readFrom: probe.nodeId, since, unlisted: 'all' } as const
-    const isWanted = (each: StoredDatabase): boolean =>
-      this.#needsFile(each) && !deferred.has(each.id)
     return new CopyFeed(client, probe.position).readPages(request, async (head, stream) => {
+      const written = this.#chooseWritten(head, deferred && waiting)
+      const isWanted = ({ id }: StoredDatabase): boolean => written.has(id)
       const batches = withProgress(stream, head.databases.filter(isWanted), options)
       const uploads = this.#startUploads(batches, head, since, isWanted)
       await collect(mapAhead(uploads, layout.store.concurrency, ({ done }) => done()))
@@ -293,11 +324,12 @@ export class Rounds {
 
   async *#startUploads(
     batches: AsyncIterator<PageBatch>,
-    { position: { index }, timeMs }: Catalog,
+    head: Catalog,
     since: ReadonlyMap<number, number>,
     isWanted: (database: StoredDatabase) => boolean,
   ): AsyncGenerator<{ readonly done: () => Promise<void> }> {
-    const bases = this.#bases
+    const [{ index }, { timeMs }] = [head.position, head]
+    const [bases, drafts] = [this.#bases, latestDrafts(head)]
     for (let next = await batches.next(); !next.done; next = await batches.next()) {
       const { database } = next.value
       if (!isWanted(database)) continue
@@ -313,7 +345,7 @@ export class Rounds {
           // The result is dropped if this round has failed meanwhile, and a later round has
           // replaced the base.
           if (bases !== this.#bases || bases.get(database.id) !== base) return
-          bases.set(database.id, { ...files, index, segment })
+          bases.set(database.id, { ...files, index, segment, openDraft: drafts.get(database.id) })
           this.#unnamed.add(database.id)
           if (isRepair) this.#unusable.delete(database.id)
         },
@@ -358,6 +390,11 @@ function behind({ position, nodeId }: Catalog, { index }: Moment): QuorumliteErr
   const hint =
     'The archive is more up to date than this node. Restore from the archive, or back up a different node.'
   return new QuorumliteError('ARCHIVE_REFUSED', message, { hint })
+}
+
+/** The id of the latest open draft of each database that has one. */
+function latestDrafts({ databases }: Catalog): Map<number, number> {
+  return new Map(databases.flatMap(({ id, draftOf }) => (draftOf ? [[draftOf, id]] : [])))
 }
 
 function isLaterThan(a: Base, b: Base): boolean {

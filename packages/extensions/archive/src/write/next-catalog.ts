@@ -51,7 +51,7 @@ export function nextCatalog(outcome: RoundOutcome): ArchiveCatalog {
       base = {
         ...base,
         index: now.index,
-        segment: drafted.has(database.id) ? base.segment : segment,
+        ...(!drafted.has(database.id) && { segment, openDraft: undefined }),
       }
     databases.push({ ...database, created: lifetimes.get(database.id)?.created ?? now, base })
     lifetimes.delete(database.id)

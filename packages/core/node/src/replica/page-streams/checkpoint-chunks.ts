@@ -76,7 +76,9 @@ function toCatalog(state: ReplicatedState, name: string, defaultTimeMs: number):
     (each) => name === '' || (each.name === name && isServing(each)),
   )
   const ids = new Set(databases.map(({ id }) => id))
-  const drafts = state.drafts?.filter(({ target }) => ids.has(target))
+  const drafts = state.drafts
+    ?.filter(({ target }) => ids.has(target))
+    .map((draft) => ({ ...draft, targetChanges: undefined }))
   const timeMs = state.timeMs ?? defaultTimeMs
   const catalog = { ...empty, databasePagesMax, databases, drafts, timeMs }
   if (name !== '') return catalog

@@ -6,6 +6,7 @@ import {
   type DatabaseState,
   type SharedRange,
 } from '@quorumlite/wire'
+import { hasAnyPage } from '../state-machine/page-bitmap.ts'
 import type { PageChunk } from './page-chunk-codec.ts'
 
 /** A chunk has at most this many numbers of absent pages and shared ranges together. */
@@ -140,11 +141,16 @@ class DatabaseDiff {
     // the changed index.
     if (pages !== lastPgno - firstPgno + 1) return false
     let covered = coveredIndex(this.#coverage, this.#database.id, firstPgno, lastPgno)
+    const missed = this.#adoptions.filter(({ adoptIndex }) => covered < adoptIndex)
     // Adopted pages keep the index at which the draft got them. A peer whose position is between
     // the beginning and the adoption has them only in the draft, so it needs them again.
-    for (const { beginIndex, adoptIndex } of this.#adoptions)
-      if (covered >= beginIndex && covered < adoptIndex) covered = beginIndex - 1
-    return this.#changedIndexOf(tree) <= covered
+    for (const { beginIndex } of missed) if (covered >= beginIndex) covered = beginIndex - 1
+    if (this.#changedIndexOf(tree) > covered) return false
+    // The adoption has also undone the target's own commits. That matters even if `covered` is
+    // before the draft, because the peer's pages may be newer than its coverage says.
+    return !missed.some(
+      ({ targetChanges }) => targetChanges && hasAnyPage(targetChanges, firstPgno, lastPgno),
+    )
   }
 
   #hasCorrupt(firstPgno: number, lastPgno: number): boolean {

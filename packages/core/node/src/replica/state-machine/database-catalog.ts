@@ -12,6 +12,7 @@ import {
   type DraftState,
   type ReplicatedState,
 } from '@quorumlite/wire'
+import { createBitmap, uniteBitmaps } from './page-bitmap.ts'
 
 /** One database without its pages, which the SQL worker has. */
 export interface Database {
@@ -53,6 +54,8 @@ export interface Visibility {
 /** A database without a name, in which a large commit is built until its target adopts it. */
 export interface Draft extends Database {
   readonly target: number
+  /** A bitmap of the target's pages that have changed since the draft began, if any have. */
+  targetChanges?: Uint8Array | undefined
 }
 
 /**
@@ -179,13 +182,33 @@ export class DatabaseCatalog {
   /** Gives `target` the content of the draft, by the entry at `adoptIndex`. */
   adopt(target: Database, draft: Draft, adoptIndex: number): void {
     this.change(target, draft.pageCount, draft.checksum)
-    const adoption = { database: target.id, beginIndex: draft.createdIndex, adoptIndex }
+    const adoption = {
+      database: target.id,
+      beginIndex: draft.createdIndex,
+      adoptIndex,
+      targetChanges: draft.targetChanges,
+    }
     const all = [...(this.#adoptions.get(target.id) ?? []), adoption]
     if (all.length > ADOPTIONS_MAX) {
-      const { beginIndex } = all.shift()!
-      all[0] = { ...all[0]!, beginIndex: Math.min(beginIndex, all[0]!.beginIndex) }
+      const [oldest, next] = [all.shift()!, all[0]!]
+      all[0] = {
+        ...next,
+        beginIndex: Math.min(oldest.beginIndex, next.beginIndex),
+        targetChanges: uniteBitmaps(oldest.targetChanges, next.targetChanges),
+      }
     }
     this.#adoptions.set(target.id, all)
+  }
+
+  get hasDrafts(): boolean {
+    return this.#drafts.size > 0
+  }
+
+  /** Returns the `targetChanges` of the drafts of a database that is about to change. */
+  changesOf(target: Database): Uint8Array[] {
+    return [...this.#drafts.values()]
+      .filter((draft) => draft.target === target.id)
+      .map((draft) => (draft.targetChanges ??= createBitmap(target.pageCount)))
   }
 
   endDraft(draft: Draft): void {
@@ -328,11 +351,11 @@ export class DatabaseCatalog {
     const catalog = new DatabaseCatalog()
     catalog.pagesMax = pagesMax
     for (const state of states) catalog.#put({ ...state })
-    for (const draft of drafts) catalog.#drafts.set(draft.id, { ...draft })
+    for (const draft of drafts) catalog.#drafts.set(draft.id, withOwnBitmap(draft))
     for (const each of adoptions)
       catalog.#adoptions.set(each.database, [
         ...(catalog.#adoptions.get(each.database) ?? []),
-        each,
+        withOwnBitmap(each),
       ])
     catalog.#nextId = Math.max(1, nextId)
     return catalog
@@ -365,4 +388,10 @@ export class DatabaseCatalog {
     if (database.provisional) this.#provisional.delete(database.name)
     else if (isServing(database)) this.#byName.delete(database.name)
   }
+}
+
+/** A decoded bitmap is a view of the encoded state, which must be neither changed nor retained. */
+function withOwnBitmap<Decoded extends DraftState | Adoption>(decoded: Decoded): Decoded {
+  const { targetChanges } = decoded
+  return { ...decoded, ...(targetChanges && { targetChanges: new Uint8Array(targetChanges) }) }
 }

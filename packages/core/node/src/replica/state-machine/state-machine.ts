@@ -21,6 +21,9 @@ import {
   type AdoptDraft,
   type BeginDraft,
   readCommitHeader,
+  COMMIT_HEADER,
+  ONLINE_DRAFTS_VERSION,
+  pageNumbersOf,
   REQUEST_IDENTITY_VERSION,
   type RequestOutcome,
   type ChangeAccess,
@@ -52,6 +55,7 @@ import {
 import { MemberTable } from './member-table.ts'
 import { ForeignKeysLeftOff } from './foreign-keys-left-off.ts'
 import { FragmentedCommits } from './fragmented-commits.ts'
+import { addPages } from './page-bitmap.ts'
 import { termStartsAfter } from './term-starts.ts'
 import { RequestClaims } from './request-claims.ts'
 import { SessionTable } from './session-table.ts'
@@ -301,6 +305,7 @@ export class StateMachine {
     if (fragmented) this.fragments.complete(fragmented)
     if (header) {
       this.fragments.discard(database.id)
+      this.#recordTargetChanges(database, pages, COMMIT_HEADER.bytes, header.pageCount)
       this.databases.change(database, header.pageCount, header.checksumAfter)
     }
     this.#record(entry, commit)
@@ -312,7 +317,27 @@ export class StateMachine {
     const database = this.databases.get(fragment.database)
     if (!database || fragment.term !== entry.term) return NONE
     const fragmented = this.fragments.add(fragment, entry.index, database.sequence)
-    return fragmented ? { kind: 'fragment', fragmented, pages: fragment.pages } : NONE
+    if (!fragmented) return NONE
+    this.#recordTargetChanges(database, fragment.pages, 0, database.pageCount)
+    return { kind: 'fragment', fragmented, pages: fragment.pages }
+  }
+
+  /**
+   * Tells the drafts of a database that it writes the page records of `bytes` from `start` on, and
+   * loses its pages after `keptCount`. An adoption undoes these changes, so a peer that has applied
+   * them needs those pages again.
+   */
+  #recordTargetChanges(
+    target: Database,
+    bytes: Uint8Array,
+    start: number,
+    keptCount: number,
+  ): void {
+    if (!this.databases.hasDrafts || this.clusterVersion < ONLINE_DRAFTS_VERSION) return
+    for (const changes of this.databases.changesOf(target)) {
+      for (const pgno of pageNumbersOf(bytes, start)) addPages(changes, pgno, pgno)
+      addPages(changes, keptCount + 1, target.pageCount)
+    }
   }
 
   #beginDraft(
@@ -341,6 +366,7 @@ export class StateMachine {
     const reason = isComplete ? this.#whyNotNew(adopt.request) : 'incompleteDraft'
     if (reason) return { kind: 'rejected', reason }
     this.fragments.discard(database.id)
+    this.#recordTargetChanges(database, NO_BYTES, 0, 0)
     this.databases.adopt(database, draft, entry.index)
     this.#complete(entry, adopt.request, adopt.result)
     return { kind: 'adopted', database, draft }
