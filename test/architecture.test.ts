@@ -383,7 +383,8 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   },
   '@quorumlite/replica': {
     'packages/extensions/replica/src/claim-file.ts': ['node:fs'],
-    'packages/extensions/replica/src/wal-truncation.ts': ['node:fs'],
+    'packages/extensions/replica/src/file-writer.ts': ['node:fs'],
+    'packages/extensions/replica/src/writer-client.ts': ['node:child_process'],
   },
   '@quorumlite/duckdb': { 'packages/extensions/duckdb/src/sync-state.ts': ['randomUUID'] },
 }

@@ -20,10 +20,11 @@ export function queryFile(path: string, sql: string) {
   return file.all(sql)
 }
 
+/** By default, it writes in this process, because a virtual clock does not wait for another one. */
 export async function replicate(db: Database, path: string, options: FileReplicaOptions = {}) {
   const warnings: FileReplicaWarning[] = []
   const onWarning = (warning: FileReplicaWarning) => void warnings.push(warning)
-  const replica = await replicateToFile(db, path, { onWarning, ...options })
+  const replica = await replicateToFile(db, path, { onWarning, inProcess: true, ...options })
   const warned = (kind: FileReplicaWarning['kind']) =>
     warnings.filter((it) => it.kind === kind).map(({ message }) => message)
   return Object.assign(replica, { warned })

@@ -17,9 +17,12 @@ export interface ClaimedFile {
   /** The real path, from which SQLite derives the names of the WAL and its index. */
   readonly path: string
   readonly connection: NativeConnection
-  /** Whether the path now leads to another file, or to none. */
+  /** Whether the file, its WAL or the WAL's index has been deleted or replaced. */
   hasMoved(): boolean
-  /** Closes the file. With `discards`, it also deletes the file if `claimFile` has created it. */
+  /**
+   * Closes the file. It is deleted if it has lost its WAL or, with `discards`, if `claimFile` has
+   * created it.
+   */
   release(discards: boolean): void
 }
 
@@ -39,17 +42,20 @@ export function claimFile(given: string, mode: number | undefined, open: OpenNat
     createEmpty(`${path}-lock`)
     opened.push(open(`${path}-lock`))
     takeLock(path, opened[0]!)
+    // A reader of a deleted file may still be using these, and SQLite would share them with it.
+    if (statSync(path).size === 0)
+      for (const suffix of WAL_SUFFIXES) rmSync(path + suffix, { force: true })
     if (mode !== undefined)
       for (const file of ['', ...WAL_SUFFIXES].map((suffix) => path + suffix))
         if (existsSync(file)) chmodSync(file, mode)
     opened.push(open(path))
     const [lock, connection] = opened as [NativeConnection, NativeConnection]
     configure(connection)
-    const { ino } = statSync(path, { bigint: true })
-    const hasMoved = (): boolean =>
-      statSync(path, { bigint: true, throwIfNoEntry: false })?.ino !== ino
+    const inodes = inodesOf(path)
+    const hasMoved = (): boolean => inodesOf(path).join() !== inodes.join()
     const release = (discards: boolean): void => {
-      const isDeleted = discards && isNew && !hasMoved()
+      // Without its WAL, the file may have only some pages of a transaction.
+      const isDeleted = inodesOf(path)[0] === inodes[0] && (hasMoved() || (discards && isNew))
       try {
         if (isDeleted || hasMoved()) connection.close()
         else closeKeepingWal(path, connection, open)
@@ -64,6 +70,12 @@ export function claimFile(given: string, mode: number | undefined, open: OpenNat
     for (const each of opened.toReversed()) each.close()
     throw toFileError(given, error)
   }
+}
+
+function inodesOf(path: string): (bigint | undefined)[] {
+  return ['', ...WAL_SUFFIXES].map(
+    (suffix) => statSync(path + suffix, { bigint: true, throwIfNoEntry: false })?.ino,
+  )
 }
 
 /** Creates a file that only its owner can read. Returns false if it exists. */
@@ -128,6 +140,8 @@ function configure(connection: NativeConnection): void {
   // enforced the constraints, and the feed includes the effects of foreign key actions.
   connection.exec(`pragma synchronous = normal; pragma secure_delete = on;
     pragma foreign_keys = off; pragma ignore_check_constraints = on; pragma cache_size = -32000`)
+  // The first read creates the WAL and its index.
+  selectValue(connection, 'pragma schema_version')
 }
 
 /**

@@ -7,6 +7,7 @@ import {
   firstWords,
   foldName,
   type Omission,
+  type ProjectionRules,
   projectTable,
   quoteName,
   splitSchemaChange,
@@ -15,6 +16,7 @@ import {
 } from '@quorumlite/wire'
 import { withExplicitReferences } from './explicit-references.ts'
 import { fileErrorOf, type NativeConnection } from './native-sqlite.ts'
+import { findReaderProblem, OLDEST_READER, withoutDigitSeparators } from './oldest-reader.ts'
 
 export const STATUS_TABLE = '_quorumlite_replica'
 export const OMITTED_TABLE = '_quorumlite_omitted'
@@ -25,6 +27,7 @@ const TABLES_SQL =
   "select name from main.sqlite_schema where type = 'table' and name not glob 'sqlite_*'"
 const COLUMNS_SQL = "select name, hidden from temp.pragma_table_xinfo(?, 'main') order by cid"
 const KEY_SQL = "select name from temp.pragma_table_info(?, 'main') where pk"
+const FUNCTIONS_SQL = 'select distinct name from temp.pragma_function_list'
 const DEFINITION_SQL = "select sql from main.sqlite_schema where type = 'table' and name = ?"
 
 type CopiedColumns = ReadonlyMap<string, TableInfo['columns'][number]['generated']>
@@ -32,12 +35,15 @@ type CopiedColumns = ReadonlyMap<string, TableInfo['columns'][number]['generated
 /** Methods throw SQLite's errors. Unless one is about the file, a new snapshot resolves it. */
 export class CopiedSchema {
   readonly #connection: NativeConnection
+  readonly #functions: ReadonlySet<string>
   readonly #columns = new Map<string, CopiedColumns>()
   /** Indexes are built after their rows are loaded, which is faster than updating them. */
   #unbuilt: readonly SchemaObject[] = []
 
   constructor(connection: NativeConnection) {
     this.#connection = connection
+    const rows = connection.prepare(FUNCTIONS_SQL).all() as { name: string }[]
+    this.#functions = new Set(rows.map(({ name }) => name))
   }
 
   /** Drops what is cached about the schema. Call it after a rollback. */
@@ -95,7 +101,7 @@ export class CopiedSchema {
   buildIndexes(): Omission[] {
     const indexes = this.#unbuilt.filter(({ table }) => this.columnsOf(table).size > 0)
     this.#unbuilt = []
-    return indexes.flatMap((index) => this.#create('index', index, () => this.#run(index.sql)))
+    return indexes.flatMap((index) => this.#createIndex(index))
   }
 
   change({ sql: script, tables }: SchemaChange): void {
@@ -117,7 +123,7 @@ export class CopiedSchema {
       else if (head === 'alter table' && after) this.#alter(sql, after.name)
       else if (head === 'alter table' || head === 'drop index') this.#runUnlessMissing(sql)
       else if (head === 'create index' || head === 'create unique')
-        this.#create('index', { name: '', sql }, () => this.#run(sql))
+        this.#createIndex({ name: '', sql })
     }
   }
 
@@ -132,8 +138,26 @@ export class CopiedSchema {
   #alter(sql: string, table: string): void {
     this.#run(sql)
     const [row] = this.#connection.prepare(DEFINITION_SQL).all(table) as { sql: string }[]
-    const [omission] = this.#project(table, row!.sql).omitted
-    if (omission) throw new Error(`cannot copy ${omission.name}: ${omission.reason}`)
+    const { sql: projected, omitted } = this.#project(table, row!.sql)
+    if (omitted[0]) throw new Error(`cannot copy ${omitted[0].name}: ${omitted[0].reason}`)
+    if (projected !== row!.sql) throw new Error(`table ${table} needs another definition`)
+  }
+
+  #createIndex(index: Pick<SchemaObject, 'name' | 'sql'>): readonly Omission[] {
+    return this.#create('index', index, () => {
+      const tokens = firstTokens(index.sql, Infinity)
+      const terms = index.sql.slice(tokens.find(({ text }) => text === '(')!.start)
+      const problem = this.#problemForReaders(terms, false)
+      if (problem) throw new Error(problem)
+      this.#run(index.sql)
+    })
+  }
+
+  /** Readers need not evaluate a virtual column, because the file can store its values instead. */
+  #problemForReaders(sql: string, isVirtual: boolean): string | undefined {
+    const { kind, name } = findReaderProblem(sql, this.#functions) ?? {}
+    if (kind === 'malformed') return `${OLDEST_READER} does not accept these arguments of ${name}()`
+    return kind === 'missing' && !isVirtual ? `${OLDEST_READER} lacks ${name}()` : undefined
   }
 
   /** Runs a statement that may concern an omitted object. */
@@ -163,21 +187,23 @@ export class CopiedSchema {
   }
 
   #project(table: string, sql: string): TableProjection {
-    const problemOf = (expression: string, columns: readonly string[]): string | undefined => {
+    const problemOf: ProjectionRules['problemOf'] = (expression, columns, isVirtual) => {
       const row = columns.map((name) => `null as ${quoteName(name)}`).join(', ')
       try {
         this.#connection.prepare(`select ${expression} from (select ${row}) as ${quoteName(table)}`)
-        return undefined
+        return this.#problemForReaders(expression, isVirtual)
       } catch (error) {
         if (fileErrorOf(error)) throw error
         return (error as Error).message
       }
     }
-    return projectTable(table, sql, { problemOf })
+    const stores = (expression: string): boolean =>
+      findReaderProblem(expression, this.#functions) !== undefined
+    return projectTable(table, sql, { problemOf, stores })
   }
 
   /** Unlike `exec`, this never runs more than one statement. */
   #run(sql: string): void {
-    this.#connection.prepare(sql).all()
+    this.#connection.prepare(withoutDigitSeparators(sql)).all()
   }
 }

@@ -25,6 +25,9 @@ const CREATE_TABLES = `
   create table if not exists ${STATUS_TABLE} (database text, synced_at text, error text, cursor text, schema_version integer);
   create table if not exists ${OMITTED_TABLE} (type text, name text, reason text)`
 
+/** The file's `user_version`. It increases when a release copies schemas differently. */
+const FORMAT = 1
+
 /** Row changes are merged by key, and written once they take about this much memory. */
 const PENDING_BYTES_MAX = 2 ** 21
 const VALUE_BYTES = 48
@@ -137,6 +140,7 @@ export class ReplicaFile {
     connection
       .prepare(`insert into ${STATUS_TABLE} values (?, ?, ?, ?, ?)`)
       .all(database, synced_at, error, cursor, schema_version)
+    if (this.stored.cursor === null) connection.exec(`pragma user_version = ${FORMAT}`)
     connection.exec('commit')
     this.stored = { database, synced_at, error, cursor, schema_version }
     this.#dataVersion = dataVersion
@@ -166,7 +170,9 @@ export class ReplicaFile {
     const select = this.#connection.prepare(`select * from ${STATUS_TABLE}`)
     const row = select.get() as StoredStatus | undefined
     const database = this.#database
-    return row ?? { database, synced_at: null, error: null, cursor: null, schema_version: null }
+    if (!row) return { database, synced_at: null, error: null, cursor: null, schema_version: null }
+    const isCurrent = selectValue(this.#connection, 'pragma user_version') === FORMAT
+    return isCurrent ? row : { ...row, cursor: null }
   }
 
   #flush(): void {

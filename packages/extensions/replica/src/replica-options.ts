@@ -20,6 +20,12 @@ export interface FileReplicaOptions {
   readonly onProgress?: ((status: FileReplicaStatus) => void) | undefined
   /** Stops the replica. A pending call rejects with ABORTED. */
   readonly signal?: AbortSignal | undefined
+  /**
+   * Writes the file in this process, which is safe only if no other code in it opens the file.
+   *
+   * @internal
+   */
+  readonly inProcess?: boolean | undefined
 }
 
 export interface FileReplicaStatus {
@@ -57,7 +63,7 @@ export interface FileReplica extends AsyncDisposable {
   readonly status: FileReplicaStatus
   /**
    * Resolves with the error if the replica stops because its client was closed, its token was
-   * revoked, or its file was deleted. It never rejects.
+   * revoked, its file was deleted, or the process that writes the file was killed. It never rejects.
    */
   readonly failed: Promise<QuorumliteError>
   /**
@@ -91,4 +97,5 @@ export const REPLICA_OPTIONS_RULE: OptionRule = rule.object<FileReplicaOptions>(
   onWarning: rule.callback,
   onProgress: rule.callback,
   signal: rule.signal,
+  inProcess: rule.internal(rule.boolean),
 })

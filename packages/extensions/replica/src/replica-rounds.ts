@@ -5,20 +5,19 @@ import { type Deadline, originOf } from '@quorumlite/client/internal'
 import { catchUp, mayPass, readFeedContents } from '@quorumlite/feed'
 import { retry } from '@quorumlite/runtime'
 import { type Omission, QuorumliteError, quoteName } from '@quorumlite/wire'
-import type { ClaimedFile } from './claim-file.ts'
 import { CopiedSchema } from './copied-schema.ts'
 import { fileErrorOf, type OpenNative } from './native-sqlite.ts'
-import { ReplicaFile } from './replica-file.ts'
 import type {
   FileReplicaOptions,
   FileReplicaStatus,
   FileReplicaWarning,
 } from './replica-options.ts'
 import { WalTruncation } from './wal-truncation.ts'
+import type { WriterClient } from './writer-client.ts'
 
 export interface RoundsParts {
   readonly db: Database
-  readonly claimed: ClaimedFile
+  readonly file: WriterClient
   readonly open: OpenNative
   readonly options: FileReplicaOptions
   /** A deadline that ends when the replica stops. */
@@ -48,7 +47,7 @@ class MismatchError extends Error {}
 
 export class ReplicaRounds {
   readonly #parts: RoundsParts
-  readonly #file: ReplicaFile
+  readonly #file: WriterClient
   readonly #wal: WalTruncation
   readonly #call: OperationOptions
   /** Reads through this handle leave a TIMELINE_CHANGED error for the application's own next call. */
@@ -63,8 +62,8 @@ export class ReplicaRounds {
 
   constructor(parts: RoundsParts) {
     this.#parts = parts
-    this.#file = new ReplicaFile(parts.claimed, parts.db.name)
-    this.#wal = new WalTruncation(parts.claimed)
+    this.#file = parts.file
+    this.#wal = new WalTruncation(parts.file)
     this.#background = originOf(parts.db).background.database(parts.db.name)
     const abort = new AbortController()
     parts.deadline.onEnd(() => abort.abort())
@@ -72,7 +71,7 @@ export class ReplicaRounds {
   }
 
   get status(): FileReplicaStatus {
-    const { synced_at } = this.#file.stored
+    const { synced_at } = this.#file.state.stored
     const syncedAt = synced_at === null ? undefined : new Date(synced_at)
     const lagMs = syncedAt && Math.max(0, this.#parts.deadline.clock.wallMs() - syncedAt.getTime())
     return { syncedAt, lagMs, rows: this.#rows, omitted: this.#omitted, error: this.#error }
@@ -85,9 +84,9 @@ export class ReplicaRounds {
 
   /** Resolves with the error if the round has failed. Throws if the replica cannot go on. */
   async run(): Promise<QuorumliteError | undefined> {
-    const { claimed, deadline } = this.#parts
-    if (claimed.hasMoved()) {
-      const message = `${claimed.path} was deleted or replaced while the replica was running`
+    const { file, deadline } = this.#parts
+    if (await file.call('hasMoved')) {
+      const message = `${file.state.path} or its WAL was deleted or replaced while the replica was running`
       throw new QuorumliteError('REPLICA_FAILED', message, { hint: 'Start the replica again.' })
     }
     try {
@@ -95,22 +94,12 @@ export class ReplicaRounds {
       this.#error = undefined
     } catch (cause) {
       deadline.throwIfEnded()
-      this.#error = toReplicaError(cause, claimed.path, this.#parts.db.name)
+      this.#error = toReplicaError(cause, file.state.path, this.#parts.db.name)
       await this.#unlessFileFails(() => this.#recordFailure(this.#error!))
       if (isFinal(this.#error)) throw this.#error
     }
-    if (!this.#file.isOpen) await this.#unlessFileFails(() => this.#truncateWal())
+    if (!file.state.isOpen) await this.#unlessFileFails(() => this.#truncateWal())
     return this.#error
-  }
-
-  /** Leaves the file without an open transaction and, unless a reader prevents it, without a WAL. */
-  finish(): void {
-    this.#file.rollBack()
-    try {
-      if (!this.#parts.claimed.hasMoved()) this.#wal.attempt()
-    } catch (error) {
-      if (!fileErrorOf(error)) throw error
-    }
   }
 
   warn(warning: FileReplicaWarning): void {
@@ -121,16 +110,20 @@ export class ReplicaRounds {
 
   async #updateOrReload(): Promise<void> {
     const file = this.#file
-    if (!file.isOpen && !file.begin()) this.#warnOfReload('another program has modified the file')
-    await retry(() => this.#update(), {
+    if (!file.state.isOpen && !(await file.call('begin')))
+      this.#warnOfReload('another program has modified the file')
+    let reloads = false
+    const update = async (): Promise<void> => {
+      if (reloads) await file.call('beginReload')
+      await this.#update()
+    }
+    await retry(update, {
       retryIf: (error, { failures }) => {
         // The feed invalidates a snapshot's cursor if, for example, the grants change during it.
         const isLost = error instanceof QuorumliteError && error.code === 'CURSOR_INVALID'
         if (!(isLost || error instanceof MismatchError) || failures === RELOADS_MAX) return false
         this.#warnOfReload(error.message)
-        file.rollBack()
-        file.begin()
-        file.cursor = undefined
+        reloads = true
         return true
       },
     })
@@ -142,14 +135,15 @@ export class ReplicaRounds {
     const startedAtMs = clock.wallMs()
     let commitDueMs = clock.nowMs() + TRANSACTION_MS
     const onLost = (error: QuorumliteError): void => this.#warnOfReload(error.message)
-    for await (const batch of catchUp(db, { after: file.cursor, onLost, ...this.#call })) {
-      this.#rows += orMismatch(() => file.apply(batch))
+    for await (const batch of catchUp(db, { after: file.state.cursor, onLost, ...this.#call })) {
+      this.#rows += await file.apply(batch).catch(throwAsMismatch)
       options.onProgress?.(this.status)
       if (!batch.consistent || clock.nowMs() < commitDueMs) continue
       await this.#commit(
         Math.max(Math.min(batch.timeMs, startedAtMs), +(this.status.syncedAt ?? 0)),
       )
-      if (!file.begin()) throw new MismatchError('another program has modified the file')
+      if (!(await file.call('begin')))
+        throw new MismatchError('another program has modified the file')
       commitDueMs = clock.nowMs() + TRANSACTION_MS
     }
     await this.#commit(startedAtMs)
@@ -157,11 +151,12 @@ export class ReplicaRounds {
 
   async #commit(syncedAtMs: number): Promise<void> {
     const [file, { clock }] = [this.#file, this.#parts.deadline]
-    const isDue = file.hasChangedSchema || clock.nowMs() >= this.#omissionsDueMs
+    const isDue = file.state.hasChangedSchema || clock.nowMs() >= this.#omissionsDueMs
     const omitted = isDue ? await this.#findOmissions() : undefined
-    if (omitted) file.setOmitted(omitted)
-    this.#wal.isDue ||= file.hasChangedSchema
-    orMismatch(() => file.commit({ synced_at: new Date(syncedAtMs).toISOString(), error: null }))
+    if (omitted) await file.call('setOmitted', omitted)
+    this.#wal.isDue ||= file.state.hasChangedSchema
+    const synced_at = new Date(syncedAtMs).toISOString()
+    await file.call('commit', { synced_at, error: null }).catch(throwAsMismatch)
     if (!omitted) return
     this.#omissionsDueMs = clock.nowMs() + OMISSIONS_MS
     const known = new Set(this.#omitted.map(describe))
@@ -187,17 +182,18 @@ export class ReplicaRounds {
 
   async #recordFailure(error: QuorumliteError): Promise<void> {
     const file = this.#file
+    const { isOpen, isConsistent, hasChangedSchema, stored } = file.state
     // A load that an outage has interrupted stays open, and continues in the next round.
-    if (mayPass(error) && file.isOpen && (!file.isConsistent || file.hasChangedSchema)) return
-    file.rollBack()
+    if (mayPass(error) && isOpen && (!isConsistent || hasChangedSchema)) return
+    await file.call('rollBack')
     const isRefused = error.code === 'PERMISSION_DENIED' || error.code === 'CHANGES_NOT_ENABLED'
     const erases = isRefused && (await this.#hasForbiddenData())
     const text = `${error.message} (${error.code})`
-    if (!erases && text === file.stored.error) return
-    file.begin()
-    if (erases) file.erase()
+    if (!erases && text === stored.error) return
+    await file.call('begin')
+    if (erases) await file.call('erase')
     this.#wal.isDue ||= erases
-    file.commit({ synced_at: erases ? null : file.stored.synced_at, error: text })
+    await file.call('commit', { synced_at: erases ? null : stored.synced_at, error: text })
     if (!erases) return
     this.#omitted = []
     const message = 'removed all tables from the file, because the token may no longer read them'
@@ -206,10 +202,8 @@ export class ReplicaRounds {
 
   /** Asks the cluster whether the token has lost access to anything in the file. */
   async #hasForbiddenData(): Promise<boolean> {
-    const { schema } = this.#file
-    for (const table of schema.tableNames()) {
-      const columns = [...schema.columnsOf(table).keys()].map(quoteName).join(', ')
-      const sql = `select ${columns} from main.${quoteName(table)} limit 0`
+    for (const { table, columns } of await this.#file.call('listColumns')) {
+      const sql = `select ${columns.map(quoteName).join(', ')} from main.${quoteName(table)} limit 0`
       try {
         await this.#background.query(sql, [], this.#call)
       } catch (error) {
@@ -236,8 +230,8 @@ export class ReplicaRounds {
       await work()
     } catch (error) {
       if (!fileErrorOf(error)) throw error
-      this.#file.rollBack()
-      this.#error ??= toReplicaError(error, this.#parts.claimed.path, this.#parts.db.name)
+      await this.#file.call('rollBack')
+      this.#error ??= toReplicaError(error, this.#file.state.path, this.#parts.db.name)
     }
   }
 
@@ -247,12 +241,10 @@ export class ReplicaRounds {
   }
 }
 
-function orMismatch<T>(work: () => T): T {
-  try {
-    return work()
-  } catch (cause) {
-    throw fileErrorOf(cause) ? cause : new MismatchError((cause as Error).message, { cause })
-  }
+function throwAsMismatch(cause: unknown): never {
+  const isWriterLost = cause instanceof QuorumliteError && cause.code === 'REPLICA_FAILED'
+  if (isWriterLost || fileErrorOf(cause)) throw cause
+  throw new MismatchError((cause as Error).message, { cause })
 }
 
 function describe({ type, name, reason }: Omission): string {

@@ -3,7 +3,6 @@ import { REPORT, Deadline, originOf } from '@quorumlite/client/internal'
 import { mayPass, watchCommits } from '@quorumlite/feed'
 import { AGAIN, type Retries, retry, Wakeup } from '@quorumlite/runtime'
 import { checkOptions, QuorumliteError, rule } from '@quorumlite/wire'
-import { claimFile } from './claim-file.ts'
 import { loadNativeSqlite } from './native-sqlite.ts'
 import {
   type FileReplica,
@@ -12,6 +11,7 @@ import {
   REPLICA_OPTIONS_RULE,
 } from './replica-options.ts'
 import { ReplicaRounds, type RoundsParts, toReplicaError } from './replica-rounds.ts'
+import { WriterClient } from './writer-client.ts'
 
 const INTERVAL_MS = 50
 /** A round runs this often without commits too, so that the file's lag stays meaningful. */
@@ -22,6 +22,8 @@ const RETRY_BACKOFF = { firstMs: 250, maxMs: 5000 }
  * Maintains an ordinary SQLite file with the tables and columns of a database that the client may
  * read. Other programs can read the file at any time, and always see a state that the database had.
  * Resolves once the file has caught up, then keeps applying new commits until the replica is closed.
+ *
+ * A child process writes the file, so this process can read it with any SQLite library.
  *
  * This requires the `read` role, and an administrator must have enabled the change feed. See
  * docs/guides/file-replica.md.
@@ -43,11 +45,12 @@ export async function replicateToFile(
   checkOptions({ path }, rule.object<{ path: string }>({ path: rule.required(rule.path) }))
   checkOptions(options, REPLICA_OPTIONS_RULE)
   const open = loadNativeSqlite()
-  const claimed = claimFile(path, options.mode, open)
+  const file = new WriterClient(options.inProcess === true)
   const deadline = new Deadline({ clock, signal: options.signal, parent: closing })
-  const parts = { db, claimed, open, options, deadline }
+  const parts = { db, file, open, options, deadline }
   let rounds: ReplicaRounds | undefined
   try {
+    await file.call('claim', path, options.mode, db.name)
     deadline.throwIfEnded()
     rounds = new ReplicaRounds(parts)
     for (let rows = 0; ; rows = rounds.status.rows) {
@@ -57,10 +60,9 @@ export async function replicateToFile(
       if (!mayPass(error) || rounds.status.rows === rows) throw error
     }
   } catch (cause) {
-    const error = toReplicaError(cause, claimed.path, db.name)
+    const error = toReplicaError(cause, path, db.name)
     deadline.end(error)
-    rounds?.finish()
-    claimed.release(rounds?.status.syncedAt === undefined)
+    await file.close(rounds?.status.syncedAt === undefined)
     throw error
   }
 }
@@ -77,21 +79,17 @@ class RunningReplica implements FileReplica {
   #isClosed = false
 
   constructor(rounds: ReplicaRounds, parts: RoundsParts) {
-    const { db, claimed, options, deadline } = parts
+    const { db, file, options, deadline } = parts
     this.#rounds = rounds
     this.#parts = parts
     this.#work = new Wakeup(deadline.clock)
     const failure = Promise.withResolvers<QuorumliteError>()
     this.failed = failure.promise
-    this.#ended = this.#follow().catch((cause: unknown) => {
-      const error = deadline.reason ?? toReplicaError(cause, claimed.path, db.name)
+    this.#ended = this.#follow().catch(async (cause: unknown) => {
+      const error = deadline.reason ?? toReplicaError(cause, file.state.path, db.name)
       this.#notices?.[Symbol.dispose]()
-      try {
-        rounds.finish()
-      } finally {
-        claimed.release(false)
-        deadline.end(error)
-      }
+      await file.close(false)
+      deadline.end(error)
       if (this.#isClosed || options.signal?.aborted) return
       failure.resolve(error)
       // CLOSED deserves no warning: a service closes its client when it stops.

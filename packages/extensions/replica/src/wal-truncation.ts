@@ -1,7 +1,6 @@
-import { statSync } from 'node:fs'
 import type { Deadline } from '@quorumlite/client/internal'
 import { backoffMs } from '@quorumlite/runtime'
-import { BUSY_TIMEOUT, type ClaimedFile } from './claim-file.ts'
+import type { WriterClient } from './writer-client.ts'
 
 const WAL_BYTES_MAX = 64 * 2 ** 20
 const PAUSES = { firstMs: 250, maxMs: 8000 }
@@ -15,46 +14,32 @@ const POLL_MS = 10
 export class WalTruncation {
   /** Whether the WAL may contain removed data. That is possible on startup, after a crash. */
   isDue = true
-  readonly #file: ClaimedFile
+  readonly #file: WriterClient
   /** The number of pauses since the last truncation. */
   #pauses = 0
   /** The WAL frame at which a reader has blocked the last attempt. */
   #blockedAt: number | undefined
 
-  constructor(file: ClaimedFile) {
+  constructor(file: WriterClient) {
     this.#file = file
   }
 
   /** Call it between transactions. Resolves with false if a reader is blocking the truncation. */
   async run(deadline: Deadline): Promise<boolean> {
-    const bytes = statSync(`${this.#file.path}-wal`, { throwIfNoEntry: false })?.size ?? 0
-    if (!this.isDue && bytes < WAL_BYTES_MAX) return true
-    let blockedAt = this.attempt()
+    if (!this.isDue && (await this.#file.call('walBytes')) < WAL_BYTES_MAX) return true
+    let blockedAt = await this.#file.call('truncateWal')
     // A pause is useless while the same transaction remains open.
     if (blockedAt !== undefined && blockedAt !== this.#blockedAt) {
       const pauseMs = backoffMs(++this.#pauses, PAUSES)
       for (let ms = 0; blockedAt !== undefined && ms < pauseMs; ms += POLL_MS) {
         await deadline.sleep(POLL_MS)
-        blockedAt = this.attempt()
+        blockedAt = await this.#file.call('truncateWal')
       }
     }
     this.#blockedAt = blockedAt
-    if (blockedAt === undefined) this.#pauses = 0
-    return blockedAt === undefined
-  }
-
-  /** Tries once, without waiting. Returns the frame at which it was blocked, if it was. */
-  attempt(): number | undefined {
-    const { connection } = this.#file
-    connection.exec('pragma busy_timeout = 0')
-    try {
-      const [row] = connection.prepare('pragma wal_checkpoint(truncate)').all()
-      const { busy, checkpointed } = row as { busy: number; checkpointed: number }
-      if (busy) return checkpointed
-      this.isDue = false
-      return undefined
-    } finally {
-      connection.exec(BUSY_TIMEOUT)
-    }
+    if (blockedAt !== undefined) return false
+    this.#pauses = 0
+    this.isDue = false
+    return true
   }
 }

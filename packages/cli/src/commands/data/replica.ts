@@ -34,6 +34,7 @@ token may read. The change feed must be enabled. See docs/guides/file-replica.md
       await using replica = await replicateToFile(db, file, {
         mode,
         signal,
+        inProcess: true,
         onProgress: ({ syncedAt, rows }) => {
           if (syncedAt === undefined) io.progress(`loading ${database}: ${counted(rows, 'row')}`)
         },

@@ -16,13 +16,15 @@ export interface ProjectionRules {
   /** The columns to remove. They must not be part of the primary key, and are not reported. */
   readonly hidden?: readonly string[]
   /** Returns why the copy cannot evaluate an expression over these columns, if it cannot. */
-  problemOf?(expression: string, columns: readonly string[]): string | undefined
+  problemOf?(expression: string, columns: readonly string[], isVirtual: boolean): string | undefined
+  /** Whether a virtual generated column with this expression becomes a stored one. */
+  stores?(expression: string): boolean
   /** Whether a foreign key may name this table and these of its columns. */
   mayReference?(table: string, columns: readonly string[]): boolean
 }
 
 export interface TableProjection {
-  /** The original text if nothing was removed. Otherwise a new text, without comments. */
+  /** The original text if nothing was changed. Otherwise a new text, without comments. */
   readonly sql: string
   /** The names of the remaining columns, each with whether it is still a generated column. */
   readonly columns: ReadonlyMap<string, boolean>
@@ -45,6 +47,7 @@ interface Definition {
 
 export const NEEDS_HIDDEN_COLUMN = 'it needs a column that is not granted or not copied'
 
+const STORED: Term = { word: 'stored', tokens: [{ kind: 'word', text: 'STORED', start: -1 }] }
 const TABLE_CONSTRAINTS = new Set(['constraint', 'primary', 'unique', 'check', 'foreign'])
 const CLAUSE_NAMES: Readonly<Record<string, string>> = {
   as: 'GENERATED',
@@ -76,7 +79,7 @@ export function projectTable(table: string, sql: string, rules: ProjectionRules)
         const reason = problemOf(clause, removed, columns, rules)
         if (reason === undefined) return true
         const kind = kindOf(clause)
-        if (kind === 'GENERATED' && clause.at(-1)!.word !== 'stored') {
+        if (isVirtual(clause)) {
           removed.add(foldName(name!))
           omitted.push({ type: 'column', name: subject, reason })
         } else omitted.push({ type: 'constraint', name: `${subject} ${kind}`, reason })
@@ -88,7 +91,12 @@ export function projectTable(table: string, sql: string, rules: ProjectionRules)
   const columns = new Map<string, boolean>()
   for (const { name, clauses } of kept)
     if (name !== undefined) columns.set(name, clauses.map(kindOf).includes('GENERATED'))
-  if (omitted.length === 0 && removed.size === 0) return { sql, columns, omitted }
+  const toStore = kept
+    .flatMap(({ clauses }) => clauses.filter(isVirtual))
+    .filter((clause) => rules.stores?.(textOf(clause.filter(({ word }) => word === '('))))
+  for (const clause of toStore)
+    clause.splice(clause.findIndex(({ word }) => word === '(') + 1, 1, STORED)
+  if (omitted.length + removed.size + toStore.length === 0) return { sql, columns, omitted }
   const body = kept.map(({ head, clauses }) => textOf([...head, ...clauses.flat()])).filter(Boolean)
   const text = `${textOf(terms.slice(0, at))} (${body.join(', ')}) ${textOf(terms.slice(at + 1))}`
   return { sql: text.trimEnd(), columns, omitted }
@@ -112,7 +120,7 @@ function problemOf(
   if (group && !/^(DEFAULT|PRIMARY)$/.test(kind) && mentions(group.tokens, removed))
     return NEEDS_HIDDEN_COLUMN
   if (group && /^(CHECK|DEFAULT|GENERATED)$/.test(kind))
-    return rules.problemOf?.(textOf([group]), columns)
+    return rules.problemOf?.(textOf([group]), columns, isVirtual(clause))
   if (references < 0 || !rules.mayReference) return undefined
   const [parent, list] = clause.slice(references + 1)
   const names = list?.word === '(' ? splitAtCommas(list).map(([first]) => nameOf(first!)) : []
@@ -129,6 +137,10 @@ function mentions(tokens: readonly SqlToken[], names: ReadonlySet<string>): bool
 function kindOf(clause: readonly Term[]): string {
   const { word = '' } = clause[clause[0]!.word === 'constraint' ? 2 : 0] ?? {}
   return CLAUSE_NAMES[word] ?? word.toUpperCase()
+}
+
+function isVirtual(clause: readonly Term[]): boolean {
+  return kindOf(clause) === 'GENERATED' && !clause.some(({ word }) => word === 'stored')
 }
 
 function toDefinition(terms: readonly Term[]): Definition {
