@@ -128,7 +128,8 @@ test('reads and other databases continue, writes to the target wait, and nothing
   expect(sum).toEqual([{ sum: 0 }])
   for (const list of [databases, status.databases])
     expect(list.map(({ name }) => name)).toEqual(['main', 'other'])
-  const { id, progress } = activities.find((each) => each.progress)!
+  const { id, progress, phase } = activities.find((each) => each.progress)!
+  expect(phase).toBe('replicating')
   expect(progress!.pagesDone).toBeGreaterThan(0)
   expect(progress!.pagesDone).toBeLessThan(progress!.pagesTotal)
   expect(activities).toContainEqual(expect.objectContaining({ waitsFor: 'writer', blockedBy: id }))

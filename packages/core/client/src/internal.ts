@@ -39,6 +39,7 @@ export {
   checkReadConflicts,
   checkTransactionConflicts,
 } from './api/conflicting-options.ts'
+export { MIGRATION_LABELS } from './writes/send-batch.ts'
 export { NEVER_SHED } from './connections/call-admission.ts'
 export { namesInSqliteOrder, toRow, toRows } from './encoding/decode-result.ts'
 export { encodeQuery, parametersOf } from './encoding/encode-statement.ts'

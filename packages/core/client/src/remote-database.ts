@@ -85,7 +85,7 @@ import { isConcurrent, type TransactionDefaults } from './transactions/transacti
 import { decodeWriteResults } from './writes/decode-write-results.ts'
 import type { ExecutedWrite, SendWrite } from './writes/exactly-once-requests.ts'
 import { executeMany } from './writes/execute-many.ts'
-import { toSendBatch } from './writes/send-batch.ts'
+import { MIGRATION_LABELS, toSendBatch } from './writes/send-batch.ts'
 
 /**
  * Implements {@link Database}: it validates and encodes each call, gives it a deadline, and passes
@@ -456,7 +456,14 @@ export class RemoteDatabase implements Database {
     const inForce = rest === 'pragmas' ? settings.changed : settings.takeChanged()
     const { rowsBytesMax = this.context.rowsBytesMax } = options
     const limited = statements.map((each, i) => (i > 0 ? each : withRowsLimit(each, rowsBytesMax)))
-    const batch = { database: this.name, statements: limited, foreignKeysOff, migration }
+    const migrationLabels = (options as { [MIGRATION_LABELS]?: Uint8Array })[MIGRATION_LABELS]
+    const batch = {
+      database: this.name,
+      statements: limited,
+      foreignKeysOff,
+      migration,
+      migrationLabels,
+    }
     const timed = this.createDeadline(options)
     // Neither the driver nor a node sheds a request without a timeout. It still ends with its parent.
     const deadline =

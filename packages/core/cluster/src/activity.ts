@@ -10,6 +10,7 @@ import {
   type ActivityState,
   type ActivityWait,
   type CancelOutcome,
+  type WritePhase,
 } from '@quorumlite/wire'
 import { askMembers } from './ask-members.ts'
 
@@ -41,9 +42,18 @@ export interface Activity {
   readonly ageMs: number
   /**
    * The truncated SQL text, with each literal replaced by `?`. For a transaction, this is its most
-   * recent statement.
+   * recent statement. For a long write, it is the running statement.
    */
   readonly sql?: string
+  /** The name of the migration, if the write comes from `migrate`. */
+  readonly migration?: string
+  /** What a long write is doing. */
+  readonly phase?: WritePhase
+  /** While a long write is `executing`: its running statement, from 1, in its migration or batch. */
+  readonly statementNumber?: number
+  readonly statementCount?: number
+  /** The bytes of changed pages, journals and sorts that a long write has written to disk so far. */
+  readonly bytesWritten?: number
   /**
    * Present while a large commit is being replicated: the number of 4 KiB pages stored by a
    * majority so far, and the total.

@@ -105,6 +105,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...conflicts,
       ...fleetProblems(leader ?? known),
       ...(leader ? [] : ['there is no leader: the cluster cannot accept writes']),
+      ...blockedWrites(leader),
       ...failures(nodes, leader),
       ...joining(nodes, leader),
       ...outOfService(statuses),
@@ -394,6 +395,23 @@ function missingPageCache(leader: NodeStatus | undefined): string[] {
   return [
     `transactions from connect() recently held the write lock of database '${leader.remotelyLockedDatabase}' most of the time, because each statement takes a round trip; to run them on a page cache, import connect from 'quorumlite' and use the cluster secret or an admin token (setting the pageCacheBytes option to 0 silences this warning)`,
   ]
+}
+
+function blockedWrites(leader: NodeStatus | undefined): string[] {
+  return (leader?.blockedWrites ?? []).map((blocked) => {
+    const { database, count, longestWaitMs, blockerId, blockerKind, blockerPrincipal } = blocked
+    const { blockerMigration, blockerSql } = blocked
+    const subject =
+      count === 1
+        ? `a write to database '${database}' has`
+        : `${count} writes to database '${database}' have`
+    const wait = `${subject} been blocked for ${count === 1 ? '' : 'up to '}${Math.floor(longestWaitMs / 1_000)} s`
+    if (!blockerId) return `${wait}; run 'quorumlite activity' to see what is running`
+    const what = blockerMigration ? `migration ${blockerMigration}` : blockerKind || 'activity'
+    const who = blockerPrincipal && ` of ${blockerPrincipal}`
+    const sql = blockerSql && ` (${blockerSql})`
+    return `${wait} by ${what}${who}${sql}; to stop it, run 'quorumlite cancel ${blockerId}'`
+  })
 }
 
 function idleWriteLock(leader: NodeStatus | undefined): string[] {

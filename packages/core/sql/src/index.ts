@@ -11,6 +11,7 @@ export {
 } from './client/sql-client.ts'
 export { StatementRecorder } from './execution/statement-recorder.ts'
 export type * from './protocol/statistics-messages.ts'
+export type { LongWriteProgress } from './execution/thread-signals.ts'
 export { readError } from './execution/errors.ts'
 export type { SqlAggregate, SqlFunction } from './execution/validate-user-functions.ts'
 export {

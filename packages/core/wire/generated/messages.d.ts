@@ -315,6 +315,15 @@ export interface ActivityRecord {
   /** The progress of a large commit that is being replicated. */
   readonly pagesDone?: number | undefined
   readonly pagesTotal?: number | undefined
+  /** The name of the migration that a write applies. */
+  readonly migration?: string | undefined
+  /** For a long write: "executing", "checking", "replicating", "catching up" or "committing". */
+  readonly phase?: string | undefined
+  /** The running statement of a long write, from 1, within its migration or batch. */
+  readonly statementNumber?: number | undefined
+  readonly statementCount?: number | undefined
+  /** What a long write has written to its scratch files. */
+  readonly bytesWritten?: number | undefined
 }
 
 export declare const ActivityRecord: MessageCodec<ActivityRecord>
@@ -724,9 +733,27 @@ export interface ExecuteBatch {
    * Without this, such settings are refused, because they would have no effect.
    */
   readonly remembersSettings?: boolean | undefined
+  /** Encoded MigrationLabels. They are only shown, so a node may ignore them. */
+  readonly migrationLabels?: Uint8Array | undefined
 }
 
 export declare const ExecuteBatch: MessageCodec<ExecuteBatch>
+
+/** The migrations that a batch applies, in order. */
+export interface MigrationLabels {
+  readonly labels: readonly MigrationLabel[]
+}
+
+export declare const MigrationLabels: MessageCodec<MigrationLabels>
+
+export interface MigrationLabel {
+  readonly name: string
+  /** The index in the batch of the migration's first own statement, and the number of its statements. */
+  readonly first: number
+  readonly count: number
+}
+
+export declare const MigrationLabel: MessageCodec<MigrationLabel>
 
 export interface CreateDatabaseRequest {
   readonly name: string
@@ -3234,9 +3261,27 @@ export interface NodeStatus {
   /** A database whose write lock was recently held, most of the time, by clients without a page cache. */
   readonly remotelyLockedDatabase?: string | undefined
   readonly idleLock?: IdleLock | undefined
+  /** The databases whose writes have been waiting for seconds, the longest wait first. */
+  readonly blockedWrites?: readonly BlockedWrites[] | undefined
 }
 
 export declare const NodeStatus: MessageCodec<NodeStatus>
+
+/** The writes and transactions of one database that have been waiting for seconds. */
+export interface BlockedWrites {
+  readonly database: string
+  readonly count: number
+  readonly longestWaitMs: number
+  /** The activity that blocks the oldest of them. These fields are empty if it is unknown. */
+  readonly blockerId: string
+  readonly blockerKind: string
+  readonly blockerPrincipal: string
+  readonly blockerMigration: string
+  /** The blocker's statement, without literals. */
+  readonly blockerSql: string
+}
+
+export declare const BlockedWrites: MessageCodec<BlockedWrites>
 
 /**
  * A database whose write lock was recently held, most of the time, by transactions that were waiting

@@ -1645,6 +1645,12 @@ export const ActivityRecord = {
     if (m.sql != null && m.sql !== '') w.uint32(106).string(m.sql)
     if (m.pagesDone != null && m.pagesDone !== 0) w.uint32(1760).uint64(m.pagesDone)
     if (m.pagesTotal != null && m.pagesTotal !== 0) w.uint32(1768).uint64(m.pagesTotal)
+    if (m.migration != null && m.migration !== '') w.uint32(1778).string(m.migration)
+    if (m.phase != null && m.phase !== '') w.uint32(1786).string(m.phase)
+    if (m.statementNumber != null && m.statementNumber !== 0)
+      w.uint32(1792).uint32(m.statementNumber)
+    if (m.statementCount != null && m.statementCount !== 0) w.uint32(1800).uint32(m.statementCount)
+    if (m.bytesWritten != null && m.bytesWritten !== 0) w.uint32(1808).uint64(m.bytesWritten)
 
     return w
   },
@@ -1753,6 +1759,36 @@ export const ActivityRecord = {
           if (u !== 0) break
           if ((v = r.uint64()) !== 0) m.pagesTotal = v
           else delete m.pagesTotal
+          continue
+        }
+        case 222: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.migration = v
+          else delete m.migration
+          continue
+        }
+        case 223: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.phase = v
+          else delete m.phase
+          continue
+        }
+        case 224: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.statementNumber = v
+          else delete m.statementNumber
+          continue
+        }
+        case 225: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.statementCount = v
+          else delete m.statementCount
+          continue
+        }
+        case 226: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.bytesWritten = v
+          else delete m.bytesWritten
           continue
         }
       }
@@ -4022,6 +4058,8 @@ export const ExecuteBatch = {
     }
     if (m.remembersSettings != null && m.remembersSettings !== false)
       w.uint32(1128).bool(m.remembersSettings)
+    if (m.migrationLabels != null && m.migrationLabels.length)
+      w.uint32(1778).bytes(m.migrationLabels)
 
     return w
   },
@@ -4076,6 +4114,117 @@ export const ExecuteBatch = {
           if (u !== 0) break
           if ((v = r.bool())) m.remembersSettings = v
           else delete m.remembersSettings
+          continue
+        }
+        case 222: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.migrationLabels = v
+          else delete m.migrationLabels
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const MigrationLabels = {
+  create: () => ({ labels: [] }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.labels != null && m.labels.length) {
+      for (var i = 0; i < m.labels.length; ++i)
+        MigrationLabel.encode(m.labels[i], w.uint32(10).fork(), q + 1).ldelim()
+    }
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || MigrationLabels.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.labels && m.labels.length)) m.labels = []
+          m.labels.push(MigrationLabel.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const MigrationLabel = {
+  create: () => ({ name: '', first: 0, count: 0 }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
+    if (m.first != null && m.first !== 0) w.uint32(16).uint32(m.first)
+    if (m.count != null && m.count !== 0) w.uint32(24).uint32(m.count)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || MigrationLabel.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else m.name = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.first = v
+          else m.first = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.count = v
+          else m.count = 0
           continue
         }
       }
@@ -17210,6 +17359,10 @@ export const NodeStatus = {
     if (m.remotelyLockedDatabase != null && m.remotelyLockedDatabase !== '')
       w.uint32(1202).string(m.remotelyLockedDatabase)
     if (m.idleLock != null) IdleLock.encode(m.idleLock, w.uint32(1210).fork(), q + 1).ldelim()
+    if (m.blockedWrites != null && m.blockedWrites.length) {
+      for (var i = 0; i < m.blockedWrites.length; ++i)
+        BlockedWrites.encode(m.blockedWrites[i], w.uint32(1218).fork(), q + 1).ldelim()
+    }
     if (m.functions != null && m.functions.length) {
       for (var i = 0; i < m.functions.length; ++i) w.uint32(1362).string(m.functions[i])
     }
@@ -17531,6 +17684,116 @@ export const NodeStatus = {
         case 151: {
           if (u !== 2) break
           m.idleLock = IdleLock.decode(r, r.size(), undefined, q + 1, m.idleLock)
+          continue
+        }
+        case 152: {
+          if (u !== 2) break
+          if (!(m.blockedWrites && m.blockedWrites.length)) m.blockedWrites = []
+          m.blockedWrites.push(BlockedWrites.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const BlockedWrites = {
+  create: () => ({
+    database: '',
+    count: 0,
+    longestWaitMs: 0,
+    blockerId: '',
+    blockerKind: '',
+    blockerPrincipal: '',
+    blockerMigration: '',
+    blockerSql: '',
+  }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.count != null && m.count !== 0) w.uint32(16).uint32(m.count)
+    if (m.longestWaitMs != null && m.longestWaitMs !== 0) w.uint32(24).uint64(m.longestWaitMs)
+    if (m.blockerId != null && m.blockerId !== '') w.uint32(34).string(m.blockerId)
+    if (m.blockerKind != null && m.blockerKind !== '') w.uint32(42).string(m.blockerKind)
+    if (m.blockerPrincipal != null && m.blockerPrincipal !== '')
+      w.uint32(50).string(m.blockerPrincipal)
+    if (m.blockerMigration != null && m.blockerMigration !== '')
+      w.uint32(58).string(m.blockerMigration)
+    if (m.blockerSql != null && m.blockerSql !== '') w.uint32(66).string(m.blockerSql)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || BlockedWrites.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.count = v
+          else m.count = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.longestWaitMs = v
+          else m.longestWaitMs = 0
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.blockerId = v
+          else m.blockerId = ''
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.blockerKind = v
+          else m.blockerKind = ''
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.blockerPrincipal = v
+          else m.blockerPrincipal = ''
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.blockerMigration = v
+          else m.blockerMigration = ''
+          continue
+        }
+        case 8: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.blockerSql = v
+          else m.blockerSql = ''
           continue
         }
       }

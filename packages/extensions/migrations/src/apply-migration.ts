@@ -1,8 +1,10 @@
 import type { Database, OperationOptions, StatementInput } from '@quorumlite/client'
-import { mayBeCommitted, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
+import { mayBeCommitted, MIGRATION_LABELS, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import {
+  encodeMigrationLabels,
   FOREIGN_KEYS_UNSET,
   isDoubleQuotedString,
+  type MigrationLabel,
   type NodeOverride,
   overridesPragma,
   QuorumliteError,
@@ -195,8 +197,18 @@ async function runSteps(
   const statements = expanded.map((it, i) =>
     steps[i]!.role === 'checkedScript' && typeof it === 'string' ? notingDrops(it) : it,
   )
-  const options = { ...call, foreignKeysOff: true, migration: true }
+  const labels = encodeMigrationLabels(labelsOf(steps))
+  const options = { ...call, foreignKeysOff: true, migration: true, [MIGRATION_LABELS]: labels }
   await db.batch([...statements, LAST_STATEMENT], options)
+}
+
+/** Tells `activity` which statements of the batch belong to which migration. */
+function labelsOf(steps: readonly Step[]): MigrationLabel[] {
+  const own = steps.flatMap(({ migration, part }, index) => (part ? [{ migration, index }] : []))
+  return Array.from(
+    Map.groupBy(own, ({ migration }) => migration),
+    ([{ name }, parts]) => ({ name, first: parts[0]!.index, count: parts.length }),
+  )
 }
 
 function lateDrop(migration: PendingMigration, loss: string): QuorumliteError {

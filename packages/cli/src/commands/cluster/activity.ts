@@ -4,6 +4,7 @@ import { connectBy, withConnection } from '../../connection-flags.ts'
 import { printable, toJson } from '../../output.ts'
 import { fit } from '../../rendering/display-width.ts'
 import { table } from '../../rendering/table-layout.ts'
+import { describeWriteProgress } from '../../reports/describe-write-progress.ts'
 import { describeUnanswered, withErrorTexts } from '../../reports/unanswered-members.ts'
 
 export const define: DefineCommand = (command, io) => {
@@ -39,8 +40,8 @@ function describeActivity(
 }
 
 /**
- * Formats the table of statements and transactions. The SQL of each is on a line of its own, below
- * its row.
+ * Formats the table of statements and transactions. The SQL and the progress of each are on lines of
+ * their own, below its row.
  */
 function describeWork(work: readonly Activity[], width: number): string {
   const [head, rule, ...rows] = table(
@@ -53,17 +54,14 @@ function describeWork(work: readonly Activity[], width: number): string {
       it.database ?? '',
       it.principal,
       it.address,
-      [it.waitsFor ?? [], it.blockedBy ?? [], describeProgress(it)].flat().join(' '),
+      [it.waitsFor ?? [], it.blockedBy ?? []].flat().join(' '),
     ]),
   ).split('\n')
-  const lines = work.flatMap(({ sql }, i) =>
-    sql ? [rows[i], fit(`    ${printable(sql)}`, width)] : [rows[i]],
-  )
+  const lines = work.flatMap((it, i) => {
+    const details = [printable(it.sql ?? ''), describeWriteProgress(it)].filter(Boolean)
+    return [rows[i], ...details.map((line) => fit(`    ${line}`, width))]
+  })
   return [head, rule, ...lines].join('\n')
-}
-
-function describeProgress({ progress }: Activity): string[] {
-  return progress ? [`(${Math.floor((100 * progress.pagesDone) / progress.pagesTotal)}%)`] : []
 }
 
 function describeAge(ms: number): string {

@@ -20,6 +20,7 @@ import { type CommandIo, type DefineCommand, usage } from '../../command-types.t
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { databaseName, integer } from '../../option-parsers.ts'
 import { counted, printable, toJson } from '../../output.ts'
+import { showMigrationProgress } from '../../show-migration-progress.ts'
 
 export const define: DefineCommand = (command, io, setExitCode) => {
   withConnection(command)
@@ -144,6 +145,7 @@ async function migrateOne(
       if (!json) io.out(`${dryRun ? 'would apply' : 'applied'} ${name}`)
     },
   }
+  using _progress = showMigrationProgress(client, io)
   const trial = dryRun ? await dryRunMigrations(client, directory, call) : undefined
   const result = trial ?? (await migrate(client, directory, call))
   if (json) return io.out(toJson({ ...result, dryRun }))

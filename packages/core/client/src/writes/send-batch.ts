@@ -12,6 +12,9 @@ import type { SettingChange } from '../sql-text/parse-sql.ts'
 import type { SendWrite } from './exactly-once-requests.ts'
 import { toRereadable, withUpload } from './chunked-upload.ts'
 
+/** An internal option of a migration's batch: its encoded `MigrationLabels`, which `activity` shows. */
+export const MIGRATION_LABELS: unique symbol = Symbol.for('quorumlite.migrationLabels')
+
 /**
  * Encodes a batch with the changed settings of its handle. Returns a function that sends it.
  *

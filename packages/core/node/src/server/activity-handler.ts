@@ -3,14 +3,17 @@ import {
   isValidDatabaseName,
   type ActivityList,
   type ActivityRecord,
+  type BlockedWrites,
   type CancelOutcome,
   type ClientRequestBody,
+  type NodeStatus,
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
 import type { Principal } from '../replica/state-machine/access-table.ts'
 import { mayCancel, maySee } from './access/authorization.ts'
 import type { Login } from './access/login-identity.ts'
 import type { LoginRegistry } from './access/login-registry.ts'
+import { describeProgress } from './activity-progress.ts'
 import { createRedactor } from './activity-sql.ts'
 import type { ClientTask } from './client-activity.ts'
 import type { Responder, ResponseStream } from './responder.ts'
@@ -41,6 +44,10 @@ interface Entry {
  */
 const RECORDS_MAX = 1_000
 const CANCEL_WAIT_MS = 1_000
+/** The status reports writes that have waited this long. */
+const BLOCKED_MS = 2_000
+const BLOCKED_DATABASES_MAX = 8
+const BLOCKER_SQL_UNITS_MAX = 200
 
 /**
  * Lists and cancels what the clients of this node do. It asks no other thread, so it answers while
@@ -66,6 +73,47 @@ export class ActivityHandler {
     const found = this.#findCancellable(viewer, value.id)
     if (found instanceof QuorumliteError) return responder.fail(found)
     this.#cancel(found, (outcome) => responder.send({ kind: 'cancelOutcome', value: { outcome } }))
+  }
+
+  /** Finds the writes that have waited for seconds. It tells no more than the viewer's `activity`. */
+  blockedWrites(viewer: Principal): Pick<NodeStatus, 'blockedWrites'> {
+    const { clock, sql, writes } = this.#replica
+    if (writes.pendingCount === 0 && writes.openTransactions.size === 0) return {}
+    const all = [...this.#clients].flatMap((client) => this.#entriesOf(client))
+    const stateOf = describeStates(all, sql.running())
+    const nowMs = clock.nowMs()
+    const isVisible = ({ client, task }: Entry): boolean =>
+      maySee(viewer, client.login.principal, task?.database ?? '')
+    const isBlocked = (entry: Entry): boolean => {
+      const { task } = entry
+      if (!task?.needsWriteLock || task.inThread || nowMs - task.startedMs < BLOCKED_MS)
+        return false
+      const { waitsFor } = stateOf(entry)
+      return (waitsFor === 'writer' || waitsFor === 'thread') && isValidDatabaseName(task.database)
+    }
+    const blocked = all.filter((entry) => isBlocked(entry) && isVisible(entry))
+    const byDatabase = Map.groupBy(
+      blocked.sort((a, b) => startOf(a) - startOf(b)),
+      ({ task }) => task!.database,
+    )
+    const blockedWrites = [...byDatabase]
+      .slice(0, BLOCKED_DATABASES_MAX)
+      .map(([database, entries]): BlockedWrites => {
+        const { blockedBy } = stateOf(entries[0]!)
+        const blocker = all.find((entry) => entry.id === blockedBy && isVisible(entry))
+        const texts = blocker?.task?.readSql() ?? []
+        return {
+          database,
+          count: entries.length,
+          longestWaitMs: Math.floor(nowMs - startOf(entries[0]!)),
+          blockerId: blockedBy,
+          blockerKind: blocker?.task?.kind ?? '',
+          blockerPrincipal: blocker?.client.login.principal.name ?? '',
+          blockerMigration: (blocker?.task && describeProgress(blocker.task).migration) ?? '',
+          blockerSql: createRedactor()(texts).slice(0, BLOCKER_SQL_UNITS_MAX).toWellFormed(),
+        }
+      })
+    return blockedWrites.length > 0 ? { blockedWrites } : {}
   }
 
   #entriesOf(client: ActiveClient): Entry[] {
@@ -108,7 +156,7 @@ export class ActivityHandler {
         address,
         ageMs: Math.max(0, Math.floor(nowMs - startOf(entry))),
         sql: task ? redact(task.readSql()) : '',
-        ...(task?.draft && { pagesDone: task.draft.pagesDone, pagesTotal: task.draft.pagesTotal }),
+        ...(task && describeProgress(task)),
       }
     })
     return { records, omitted: visible.length - records.length }

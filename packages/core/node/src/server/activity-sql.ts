@@ -1,7 +1,14 @@
 // Extracts the SQL text that `activity` shows. Requests keep their statements encoded and may be
 // large, so only the beginning is decoded.
 
-import { peekBatchSql, peekLogsSql, peekSql, redactFailedSql, redactSql } from '@quorumlite/wire'
+import {
+  peekBatchSql,
+  peekLogsSql,
+  peekSql,
+  peekSqlAt,
+  redactFailedSql,
+  redactSql,
+} from '@quorumlite/wire'
 import type { Responder } from './responder.ts'
 
 /**
@@ -38,6 +45,11 @@ export function peekLogs(logs: Uint8Array): string[] {
 export function peekBatch(statements: Uint8Array): string[] {
   const texts = peekBatchSql(statements, STATEMENTS_SHOWN + 1, TEXT_BYTES_MAX)
   return texts.map((text, i) => (i < STATEMENTS_SHOWN ? text : '…'))
+}
+
+/** Returns the SQL of the statement of a batch that has this index. */
+export function peekBatchAt(statements: Uint8Array, index: number): string[] {
+  return [peekSqlAt(statements, index, TEXT_BYTES_MAX)]
 }
 
 /** Returns the SQL of each write in a request of coalesced writes. */

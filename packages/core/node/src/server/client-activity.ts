@@ -1,13 +1,16 @@
+import type { LongWriteProgress } from '@quorumlite/sql'
 import {
+  peekMigrationLabels,
   QuorumliteError,
   type ActivityKind,
   type ActivityWait,
+  type MigrationLabel,
   type RequestKey,
   type WriteOperation,
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
 import type { DraftProgress } from '../replica/writes/pending-writes.ts'
-import { peekBatch, peekCoalesced, peekStatement, sqlOfStep } from './activity-sql.ts'
+import { peekBatch, peekBatchAt, peekCoalesced, peekStatement, sqlOfStep } from './activity-sql.ts'
 import type { ReadHandler } from './read-handler.ts'
 import type { Responder, ResponseStream } from './responder.ts'
 import type { OpenTransaction, StreamTransactions } from './stream-transactions.ts'
@@ -33,6 +36,10 @@ export interface ClientTask {
   readonly requestId?: number
   /** The progress of a large commit, while that is being replicated. */
   readonly draft?: DraftProgress | undefined
+  /** How far the task has come in a write thread, if it has one. */
+  readonly inThread?: LongWriteProgress | undefined
+  /** Returns the migrations that a write applies, as its client has named them. */
+  readMigrations?(): readonly MigrationLabel[]
   /** The session and sequence number, if the task is a write outside a transaction. */
   readonly key?: RequestKey
   /** Returns the SQL texts of the task. They are not redacted yet. */
@@ -130,6 +137,7 @@ export class ClientActivity {
           ...common,
           kind: countsAs === 'reads' ? 'query' : 'write',
           progress: stepId,
+          inThread: this.#replica.sql.progressOf(stepId),
           needsWriteLock: this.#transactions.waitsForWriteLock(transaction),
           transaction: `t${transaction}`,
           readSql: () => sqlOfStep(responder),
@@ -148,21 +156,43 @@ export class ClientActivity {
         const draft = this.#replica.writes.draftOf(value.request)
         // A COMMIT can only be stopped while it is replicated as a draft (a large commit).
         const cancel = (): void => draft && this.#replica.writes.cancel(value.request)
-        return { ...common, kind: 'write', progress, draft, needsWriteLock: false, readSql, cancel }
+        return {
+          ...common,
+          kind: 'write',
+          progress,
+          draft,
+          inThread: this.#replica.writes.threadProgressOf(value.request),
+          needsWriteLock: false,
+          readSql,
+          cancel,
+        }
       }
       case 'write': {
         const position = requestId - responder.id
         const key = { ...value.request, sequenceNumber: value.request.sequenceNumber + position }
         const progress = this.#progressOfWrite(key)
         if (progress === undefined || database === '') return undefined
+        const { operation } = value
+        const inThread = this.#replica.writes.threadProgressOf(key)
+        const batch = operation.kind === 'execute' && operation.value.count === 1 && operation.value
+        const readMigrations = (): readonly MigrationLabel[] =>
+          (responder.migrations ??= batch ? peekMigrationLabels(batch.statements) : [])
         return {
           ...common,
-          kind: value.operation.kind === 'import' ? 'import' : 'write',
+          kind: operation.kind === 'import' ? 'import' : 'write',
           progress,
           key,
           draft: this.#replica.writes.draftOf(key),
           needsWriteLock: true,
-          readSql: () => sqlOfWrite(responder, value.operation, position, coalesced),
+          inThread,
+          readMigrations,
+          readSql: () => {
+            if (inThread?.phase === 'executing' && typeof progress === 'number' && batch)
+              return peekBatchAt(batch.statements, inThread.statementIndex)
+            // The batch of a migration begins with statements that its author has not written.
+            if (readMigrations().length > 0) return []
+            return sqlOfWrite(responder, operation, position, coalesced)
+          },
           cancel: () => this.#replica.writes.cancel(key),
         }
       }

@@ -405,6 +405,7 @@ export class ClientConnection implements ActiveClient {
             ...(!isBrief && this.#metrics?.slowPaths.status),
             ...(!isBrief && this.#metrics?.remoteLocks.status),
             ...(!isBrief && this.#metrics?.idleLocks.status),
+            ...(!isBrief && this.#activityHandler.blockedWrites(this.#login.principal)),
           }),
           this.#login,
           body,

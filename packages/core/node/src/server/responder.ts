@@ -14,6 +14,7 @@ import {
   type ClientRequestBody,
   type ClientResponse,
   type ImportProgress,
+  type MigrationLabel,
 } from '@quorumlite/wire'
 import type { Clock } from '@quorumlite/runtime'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
@@ -97,6 +98,8 @@ export class Responder {
    * bytes are transferred to the SQL worker.
    */
   uploadedSql: readonly string[] | undefined = undefined
+  /** The migrations that a write applies. Set for an upload, and when `activity` first needs them. */
+  migrations: readonly MigrationLabel[] | undefined = undefined
   /** For a statement in a transaction: its request id at the SQL worker. Otherwise 0. */
   stepId = 0
   /** For a statement in a transaction: whether it has failed. */

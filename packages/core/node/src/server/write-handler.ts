@@ -13,6 +13,7 @@ import {
   requireClusterVersion,
   type WriteRequest,
   limitExceeded,
+  peekMigrationLabels,
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
 import { type Respond, sessionExpired } from '../replica/writes/pending-writes.ts'
@@ -130,6 +131,7 @@ export class WriteHandler {
         if (refusal) throw refusal
         origin.attribute(responder, writes.database, 'writes', batch.length)
         responder.uploadedSql = peekBatch(writes.statements)
+        responder.migrations = peekMigrationLabels(writes.statements)
         const marked = this.#mark(writes)
         if (marked !== writes) return { kind: 'execute', writes: marked, timeoutMs, origin }
         return { kind: 'execute', writes, timeoutMs, origin, upload: batch.buffer }

@@ -1,6 +1,10 @@
 import { SequentialIdMap, QuorumliteError, errorToFailure, failureToError } from '@quorumlite/wire'
 import type { Clock, Port } from '@quorumlite/runtime'
-import { SQL_WORKER_THREAD, ThreadSignals } from '../execution/thread-signals.ts'
+import {
+  type LongWriteProgress,
+  SQL_WORKER_THREAD,
+  ThreadSignals,
+} from '../execution/thread-signals.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type {
   CommitCommand,
@@ -241,6 +245,11 @@ export class SqlClient {
       all: signals?.allRunning() ?? [],
       inSqlWorker: signals?.running(SQL_WORKER_THREAD) ?? 0,
     }
+  }
+
+  /** The progress of a request that runs in a write thread, or has just run there. */
+  progressOf(requestId: number): LongWriteProgress | undefined {
+    return this.#signals?.progressOf(requestId)
   }
 
   #post(

@@ -1,3 +1,5 @@
+import type { WritePhase } from '@quorumlite/wire'
+
 /**
  * The number of slots for cancelled requests. One for each thread is not enough, because requests
  * are also cancelled while they wait behind a long one.
@@ -15,10 +17,34 @@ const THREADS_MAX = 33
 const THREAD_FIELDS = 8
 const RUNNING = 0
 const SINCE = 1
+/** The request that a write thread has begun last. The following fields describe its progress. */
+const WRITE = 2
+const PHASE = 3
+const STATEMENT = 4
+const STATEMENTS = 5
+const WRITTEN = 6
+const PHASES: readonly WritePhase[] = [
+  'executing',
+  'checking',
+  'replicating',
+  'catching up',
+  'committing',
+]
 const HEADER_BYTES = 8 * THREAD_FIELDS * THREADS_MAX
 
 export const NO_REQUEST = 0
 export const SQL_WORKER_THREAD = 0
+
+/** How far a request in a write thread has come. */
+export interface LongWriteProgress {
+  readonly phase: WritePhase
+  /** The index of the statement that runs, or has run last. */
+  readonly statementIndex: number
+  /** The number of statements in the batch. 0 for any other request. */
+  readonly statementCount: number
+  /** The bytes that were written to scratch files: changed pages, journals and sorts. */
+  readonly bytesWritten: number
+}
 
 /** The thread of the reader with this number. */
 export function threadOfReader(reader: number): number {
@@ -27,8 +53,8 @@ export function threadOfReader(reader: number): number {
 
 /**
  * Memory that the replica shares with all threads that run SQL, because a thread handles no
- * messages while a statement runs. It tells which request each thread runs, and which are
- * cancelled.
+ * messages while a statement runs. It tells which request each thread runs, how far long writes
+ * have come, and which requests are cancelled.
  */
 export class ThreadSignals {
   readonly buffer: SharedArrayBuffer
@@ -73,6 +99,47 @@ export class ThreadSignals {
   setRunning(thread: number, requestId: number, sinceMs: number): void {
     this.#threads[thread * THREAD_FIELDS + SINCE] = sinceMs
     this.#threads[thread * THREAD_FIELDS + RUNNING] = requestId
+  }
+
+  /** Shows the progress of this request, until the thread begins another one. */
+  beginProgress(thread: number, requestId: number, statementCount: number): void {
+    const at = thread * THREAD_FIELDS
+    this.#threads.fill(0, at + WRITE, at + WRITTEN + 1)
+    this.#threads[at + STATEMENTS] = statementCount
+    this.#threads[at + WRITE] = requestId
+  }
+
+  setStatementIndex(thread: number, index: number): void {
+    this.#threads[thread * THREAD_FIELDS + STATEMENT] = index
+  }
+
+  setBytesWritten(thread: number, bytes: number): void {
+    this.#threads[thread * THREAD_FIELDS + WRITTEN] = bytes
+  }
+
+  /** Any thread may call this. It has no effect unless a write thread has begun the request. */
+  setPhase(requestId: number, phase: WritePhase): void {
+    const at = this.#fieldsOfWrite(requestId)
+    if (at !== undefined) this.#threads[at + PHASE] = PHASES.indexOf(phase)
+  }
+
+  /** Undefined unless a write thread has begun the request, and no other one since. */
+  progressOf(requestId: number): LongWriteProgress | undefined {
+    const at = this.#fieldsOfWrite(requestId)
+    if (at === undefined) return undefined
+    return {
+      phase: PHASES[this.#threads[at + PHASE]!]!,
+      statementIndex: this.#threads[at + STATEMENT]!,
+      statementCount: this.#threads[at + STATEMENTS]!,
+      bytesWritten: this.#threads[at + WRITTEN]!,
+    }
+  }
+
+  #fieldsOfWrite(requestId: number): number | undefined {
+    if (requestId === NO_REQUEST) return undefined
+    for (let at = 0; at < this.#threads.length; at += THREAD_FIELDS)
+      if (this.#threads[at + WRITE] === requestId) return at
+    return undefined
   }
 
   /** Whether this request must not start, and its statement has to be interrupted. */

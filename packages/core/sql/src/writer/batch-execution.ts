@@ -141,6 +141,9 @@ export interface WriteRules {
   readonly isInThread?: boolean
   /** Called before the request runs, if it is a single statement that runs once. */
   readonly beforeSoleStatement?: (statement: Statement) => void
+  /** These report the progress: before each statement, and before a migration is checked. */
+  readonly onStatement?: (index: number) => void
+  readonly onCheck?: () => void
 }
 
 /**
@@ -263,6 +266,7 @@ function runMigration(
   writer.set('defer_foreign_keys', true)
   const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
+  rules.onCheck?.()
   checkMigration(writer, writes, rules.connectReader, rules.timer)
   progress.seenTables = runner.beforeCommit()
   // Turning the setting off makes SQLite forget the violations that it has counted.
@@ -284,6 +288,7 @@ function runEach(
   writer.allowTemporaryObjects(rules.temporaryBytesMax)
   const runNext = (): boolean => {
     progress.statementIndex = results.length
+    rules.onStatement?.(results.length)
     results.push(runner.run(statements[results.length]!, rules.budget, timer))
     if (writer.autocommit) throw endedTransaction()
     timer.check()

@@ -18,6 +18,12 @@ import { decodeMessage, encodeMessage } from './protobuf.ts'
 const DATABASE_TAG = 0x0a
 const STATEMENTS_TAG = 0x12
 const SQL_TAG = 0x0a
+/** The tag of `migration_labels` in an ExecuteBatch. */
+const LABELS_TAG = (222 << 3) | 2
+/** Longer labels are ignored, because a node decodes them in the thread that runs Raft. */
+const LABELS_BYTES_MAX = 32 * 1024
+/** An ExecuteBatch has at most this many fields besides its statements. */
+const OPTION_FIELDS_MAX = 32
 /** V8's memory for the objects of one decoded statement with parameters. */
 const DECODED_STATEMENT_BYTES = 300
 
@@ -129,6 +135,28 @@ export function peekBatchSql(statements: Uint8Array, countMax: number, bytesMax:
   return peekFields(statements, STATEMENTS_TAG, countMax).map((each) => peekSql(each, bytesMax))
 }
 
+/** `peekSql` for the statement of `EncodedWrites` that has this index. */
+export function peekSqlAt(statements: Uint8Array, index: number, bytesMax: number): string {
+  const statement = peekFields(statements, STATEMENTS_TAG, index + 1)[index]
+  return statement ? peekSql(statement, bytesMax) : ''
+}
+
+export function encodeMigrationLabels(labels: readonly pb.MigrationLabel[]): Uint8Array {
+  return encodeMessage(pb.MigrationLabels, { labels })
+}
+
+/** The migrations that `EncodedWrites` apply. Empty if there are none, or the bytes are malformed. */
+export function peekMigrationLabels(statements: Uint8Array): readonly pb.MigrationLabel[] {
+  try {
+    const bytes = decodeMessage(LABELS_FIELD, statements)
+    if (!bytes || bytes.length > LABELS_BYTES_MAX) return []
+    return decodeMessage(pb.MigrationLabels, bytes).labels
+  } catch (error) {
+    if (error instanceof QuorumliteError) return []
+    throw error
+  }
+}
+
 /** `peekSql` for the first statement of encoded TransactionLogs. */
 export function peekLogsSql(logs: Uint8Array, bytesMax: number): string {
   let message: Uint8Array | undefined = logs
@@ -195,6 +223,19 @@ const STATEMENT_COUNT = {
       reader.skipType(tag & 7)
     }
     return count
+  },
+}
+
+/** Finds `migration_labels` in an ExecuteBatch without decoding its statements. */
+const LABELS_FIELD = {
+  decode(reader: protobuf.Reader): Uint8Array | undefined {
+    let left = BATCH_STATEMENTS_MAX + OPTION_FIELDS_MAX
+    while (reader.pos < reader.len && left-- > 0) {
+      const tag = reader.uint32()
+      if (tag === LABELS_TAG) return reader.bytes()
+      reader.skipType(tag & 7)
+    }
+    return undefined
   },
 }
 

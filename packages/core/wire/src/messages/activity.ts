@@ -1,7 +1,12 @@
 // The types that describe what the clients of a node are doing. A later release may add values to
 // the unions below.
 
-export type { ActivityList, ActivityRecord } from '../../generated/messages.js'
+export type {
+  ActivityList,
+  ActivityRecord,
+  BlockedWrites,
+  MigrationLabel,
+} from '../../generated/messages.js'
 
 /**
  * The type of an activity. A statement in a transaction is reported as a `write`, or as a `query`
@@ -30,6 +35,16 @@ export type ActivityState = 'running' | 'waiting' | 'idle'
  * - `client`: the client to send the transaction's next statement, or to read rows.
  */
 export type ActivityWait = 'writer' | 'thread' | 'leader' | 'majority' | 'client'
+
+/**
+ * What a long write is doing:
+ * - `executing`: running its statements.
+ * - `checking`: checking the foreign keys of a migration.
+ * - `replicating`: sending its pages to the other nodes.
+ * - `catching up`: applying the rows that other writes have changed meanwhile.
+ * - `committing`: making its result visible.
+ */
+export type WritePhase = 'executing' | 'checking' | 'replicating' | 'catching up' | 'committing'
 
 /**
  * The result of canceling an activity:

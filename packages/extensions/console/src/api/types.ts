@@ -100,6 +100,11 @@ export interface Activity {
   readonly ageMs: number
   readonly sql: string | null
   readonly progress: number | null
+  readonly migration: string | null
+  readonly phase: string | null
+  readonly statementNumber: number | null
+  readonly statementCount: number | null
+  readonly bytesWritten: number | null
 }
 
 export interface ActivityList {

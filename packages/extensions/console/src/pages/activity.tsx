@@ -1,3 +1,4 @@
+import { describeBytes } from '@quorumlite/wire/browser'
 import { Coffee, Gauge } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { Activity, ActivityList } from '../api/types.ts'
@@ -136,10 +137,11 @@ function Lists(props: { list: ActivityList; cancelButton: (of: Activity) => prea
               {work.slice(0, ROWS_MAX).map((each) => (
                 <tr key={each.id}>
                   <td class="statement" title={each.sql ?? ''}>
+                    {each.migration && <div>Migration {each.migration}</div>}
                     {each.sql ? (
                       <SqlText sql={each.sql} />
                     ) : (
-                      (WITHOUT_SQL[each.kind] ?? 'No statement')
+                      !each.migration && (WITHOUT_SQL[each.kind] ?? 'No statement')
                     )}
                     <small>
                       {NOUNS[each.kind] ?? each.kind} {each.id} from {each.address}
@@ -147,6 +149,7 @@ function Lists(props: { list: ActivityList; cancelButton: (of: Activity) => prea
                   </td>
                   <td>
                     <State of={each} />
+                    <Progress of={each} />
                   </td>
                   <td>{each.database}</td>
                   <td>
@@ -196,7 +199,7 @@ function Principal({ of: { principal } }: { of: Activity }) {
   )
 }
 
-function State({ of: { kind, state, waitsFor, blockedBy, progress } }: { of: Activity }) {
+function State({ of: { kind, state, waitsFor, blockedBy } }: { of: Activity }) {
   // A stream of commits in this state is up to date, and only waits for the next commit.
   if (kind === 'commits' && waitsFor === 'leader') return <Badge dot>idle</Badge>
   const tone = state === 'running' ? 'good' : state === 'waiting' ? 'warning' : 'neutral'
@@ -207,11 +210,21 @@ function State({ of: { kind, state, waitsFor, blockedBy, progress } }: { of: Act
       </Badge>
       {waitsFor && (
         <small>
-          waiting for {waitsFor} {blockedBy} {progress !== null && `${Math.floor(progress * 100)}%`}
+          waiting for {waitsFor} {blockedBy}
         </small>
       )}
     </>
   )
+}
+
+function Progress({ of }: { of: Activity }) {
+  const { phase, statementNumber, statementCount, bytesWritten, progress } = of
+  if (progress !== null && (phase ?? 'replicating') === 'replicating')
+    return <small>replicating {Math.floor(progress * 100)}%</small>
+  if (!phase) return null
+  const statement = statementNumber ? ` statement ${statementNumber} of ${statementCount}` : ''
+  const written = bytesWritten ? `, ${describeBytes(bytesWritten)} written` : ''
+  return <small>{phase + statement + written}</small>
 }
 
 function SlowStatements() {

@@ -24,6 +24,17 @@ export const ActivityList = v.object({
       address: v.string(),
       ageMs: v.number(),
       sql: described(Text, 'The SQL text, truncated and with literals replaced by ?.'),
+      migration: described(Text, 'The name of the migration that a write applies.'),
+      phase: described(
+        Text,
+        'For a long write, one of executing, checking, replicating, catching up or committing.',
+      ),
+      statementNumber: described(
+        v.nullable(Count),
+        'The running statement of a long write, from 1 to statementCount.',
+      ),
+      statementCount: v.nullable(Count),
+      bytesWritten: described(v.nullable(Count), 'What a long write has written to disk so far.'),
       progress: described(
         v.nullable(v.number()),
         'The replication progress of a large commit, from 0 to 1.',
@@ -59,7 +70,10 @@ export const ACTIVITY_ENDPOINTS = [
         const { waitsFor = null, blockedBy = null, database = null, sql = null } = activity
         const always = { id, nodeId, kind, state, principal, address, ageMs }
         const share = progress ? progress.pagesDone / progress.pagesTotal : null
-        return { ...always, waitsFor, blockedBy, database, sql, progress: share }
+        const { migration = null, phase = null, bytesWritten = null } = activity
+        const { statementNumber = null, statementCount = null } = activity
+        const long = { migration, phase, statementNumber, statementCount, bytesWritten }
+        return { ...always, waitsFor, blockedBy, database, sql, ...long, progress: share }
       })
       const unanswered = list.unanswered.map(({ nodeId }) => nodeId)
       return { activities, omitted: list.omitted, unanswered }

@@ -9,7 +9,7 @@ import {
   type TrimChangesRequest,
 } from '@quorumlite/wire'
 import type { Clock } from '@quorumlite/runtime'
-import type { PublishedIndex } from '@quorumlite/sql'
+import type { LongWriteProgress, PublishedIndex } from '@quorumlite/sql'
 import { FeedExpiry } from '../feed-expiry/feed-expiry.ts'
 import { notLeader } from '../raft/not-leader.ts'
 import { planCopyTrim } from './copy-trim.ts'
@@ -200,6 +200,12 @@ export class WriteService {
   /** Returns the progress of the write's draft; undefined unless one is being replicated. */
   draftOf(request: RequestKey): DraftProgress | undefined {
     return this.#options.pending.find(request)?.draft
+  }
+
+  /** Returns how far the write has come in its write thread; undefined if it has none. */
+  threadProgressOf(request: RequestKey): LongWriteProgress | undefined {
+    const write = this.#options.pending.find(request)
+    return write?.count === 1 ? this.#options.sql.progressOf(write.sqlRequestId) : undefined
   }
 
   tick(): void {

@@ -156,6 +156,7 @@ export const redactStatus: Redaction<NodeStatus> = allowing<NodeStatus>({
   slowPaths: 'hidden',
   remotelyLockedDatabase: 'hidden',
   idleLock: 'hidden',
+  blockedWrites: 'hidden',
   archive: 'hidden',
   archiveCheck: 'hidden',
 })

@@ -25,6 +25,8 @@ type ScratchOwner = Pick<LongWriteSetup, 'name' | 'owner' | 'pagesMax' | 'pageCo
 
 export class ScratchSpace {
   readonly disk: ScratchDisk
+  /** The bytes that the current write has written to its files. */
+  bytesWritten = 0
   readonly #limits: NodeLimits
   #write!: ScratchOwner
   /**
@@ -44,6 +46,7 @@ export class ScratchSpace {
    */
   begin(write: ScratchOwner): void {
     this.#write = write
+    this.bytesWritten = 0
   }
 
   /**
@@ -64,6 +67,7 @@ export class ScratchSpace {
           written.add(page)
         }
         file.write(bytes, offset)
+        this.bytesWritten += bytes.length
       },
       close: () => {
         this.#usedPages -= written.size

@@ -115,7 +115,12 @@ export class WriteThreadService implements CapacityErrors {
     })
     this.#options = options
     this.#running = running
-    engine.setOnPoll(() => running.isCancelled)
+    const showBytes = (): void =>
+      running.signals.setBytesWritten(thread, options.scratch.bytesWritten)
+    engine.setOnPoll(() => {
+      showBytes()
+      return running.isCancelled
+    })
     engine.setMayReadDeleted(() => running.mayReadDeleted)
     const workingBytes = Math.min(WORKING_MEMORY_BYTES, limits.memoryBytesMax / 2)
     const memoryBytes = Math.max(limits.readerMemoryBytesMax, Math.floor(workingBytes))
@@ -126,6 +131,7 @@ export class WriteThreadService implements CapacityErrors {
     port.onBatch((batch) => {
       for (const command of batch) {
         const answer = this.#handle(command)
+        showBytes()
         running.end()
         running.reportTimes()
         port.post({ kind: 'answer', answer }, transferOf(answer))
@@ -154,6 +160,12 @@ export class WriteThreadService implements CapacityErrors {
     }
     const { owner, timeLimit } = this.#setup!
     this.#running.begin(command.requestId, owner.database, owner)
+    const { signals } = this.#running
+    const thread = threadOfReader(this.#options.reader)
+    if ('setup' in command || command.kind === 'step' || command.kind === 'commit') {
+      const count = 'batch' in command ? command.batch.statements.length : 0
+      signals.beginProgress(thread, command.requestId, count)
+    }
     const timer = new RequestTimer(this.#options.clock, this.#running, timeLimit)
     const budgetFor = (first: Statement | undefined): ResultBudget => {
       const refusal = command.refusal && failureToError(command.refusal)
@@ -176,6 +188,8 @@ export class WriteThreadService implements CapacityErrors {
           capacity: this,
           seenTables: command.setup.seenTables,
           isInThread: true,
+          onStatement: (index: number) => signals.setStatementIndex(thread, index),
+          onCheck: () => signals.setPhase(command.requestId, 'checking'),
         }
         const { connection } = this.#overlay!
         return this.#conclude(this.#record(() => executeBatch(connection, batch, rules)))
