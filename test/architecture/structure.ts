@@ -67,6 +67,7 @@ export const DIRECTORY_ORDER: Readonly<Record<string, readonly (string | readonl
     'databases',
     'writer/threads',
     ['writer', 'writer/transactions', 'writer/long-writes'],
+    'planner',
     'capture',
     'page-cache',
     'reader',

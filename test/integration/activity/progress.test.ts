@@ -11,7 +11,7 @@ import { directoryForTest } from '../../support/directories.ts'
 
 const PATIENT = { timeout: 60_000 }
 /** The write thread then has to spill the pages of the second statement. */
-const SMALL_CACHE = { readerMemoryBytesMax: 128 << 20 }
+const SMALL_CACHE = { experimental: { readerMemoryBytesMax: 128 << 20 } }
 const COUNTING = 'with n(i) as (select 1 union all select i + 1 from n) select'
 const MIGRATION = `create table big (v);
   insert into big ${COUNTING} zeroblob(1000000) from n limit 40;

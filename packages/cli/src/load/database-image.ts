@@ -64,7 +64,7 @@ export async function readImage(
 
 export async function countTables(client: Client, database: string): Promise<number> {
   const count =
-    "select count(*) as n from sqlite_schema where type = 'table' and name not glob 'sqlite_quorumlite_*'"
+    "select count(*) as n from sqlite_schema where type = 'table' and name not glob 'sqlite_*'"
   const [row] = await client.database(database).query(count)
   return Number(row?.['n'] ?? 0)
 }

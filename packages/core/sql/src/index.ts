@@ -48,6 +48,7 @@ export type {
   SetSizeLimitCommand,
   Started,
 } from './protocol/replication-messages.ts'
+export type { MeasuredTables, StatisticsUpdate } from './protocol/planner-messages.ts'
 export type { SqlCommand, SqlReport } from './protocol/messages.ts'
 export type {
   AttachedDatabase,

@@ -6,6 +6,7 @@ import {
   ThreadSignals,
 } from '../execution/thread-signals.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
+import type { StoreStatisticsCommand } from '../protocol/planner-messages.ts'
 import type {
   CommitCommand,
   ExecuteCommand,
@@ -39,7 +40,7 @@ export type SqlEvent =
   | { readonly kind: 'workerExited'; readonly cause: Error }
 
 export type WriteCommand = WithoutRequestId<
-  ExecuteCommand | ImportCommand | PutCommitCommand | CommitCommand
+  ExecuteCommand | ImportCommand | PutCommitCommand | StoreStatisticsCommand | CommitCommand
 >
 export type WriteReport = Executed | Refused | WritesSplit
 

@@ -12,6 +12,11 @@ import type {
   TableList,
   ReplayAheadRequest,
 } from '@quorumlite/wire'
+import type {
+  MeasureTablesCommand,
+  StoreStatisticsCommand,
+  TablesMeasured,
+} from './planner-messages.ts'
 import type { StatementCountsReport } from './statistics-messages.ts'
 
 // Requests of clients: writes, interactive transactions, queries, and exports.
@@ -20,6 +25,8 @@ export type RequestCommand =
   | ExecuteCommand
   | ImportCommand
   | PutCommitCommand
+  | MeasureTablesCommand
+  | StoreStatisticsCommand
   | BeginCommand
   | StepCommand
   | CommitCommand
@@ -51,6 +58,7 @@ export type RequestReport =
   | ReadDelayed
   | ExportChunkReport
   | FetchedPagesReport
+  | TablesMeasured
   | StatementCountsReport
   | SqlTimeReport
 

@@ -37,11 +37,13 @@ import { ReaderThreads } from '../reader/reader-threads.ts'
 import { SnapshotRegistry } from '../reader/snapshot-registry.ts'
 import { ShortWriteTime } from '../writer/short-write-time.ts'
 import { handleDraftCommand } from '../writer/long-writes/long-write.ts'
+import { statisticsTask } from '../writer/statistics-task.ts'
 import { WriteThreads } from '../writer/write-threads.ts'
 import { UnsentResults } from '../writer/unsent-results.ts'
 import { PageFetches } from './page-fetches.ts'
 import { ReadRouter } from './read-router.ts'
 import type { SqlServiceOptions } from './sql-options.ts'
+import { TableMeasurements } from './table-measurements.ts'
 
 /** The private connections for the concurrent transactions of all clients and databases. */
 const LEADER_CONNECTIONS_MAX = 256
@@ -59,6 +61,7 @@ export class SqlService {
   readonly #sizeLimits = new SizeLimits()
   readonly #recentCommits = new RecentCommits()
   readonly #pageFetches: PageFetches
+  readonly #measurements: TableMeasurements
   readonly #scheduler: Scheduler
   readonly #running: RunningRequest
   readonly #transactions: OpenTransactions
@@ -190,6 +193,7 @@ export class SqlService {
     }
     this.#factory = new DatabaseFactory(databases, writerServices)
     this.#pageFetches = new PageFetches(writerServices, databases)
+    this.#measurements = new TableMeasurements(writerServices, databases)
     this.#scrubber = new PageScrubber(() => databases.entries())
 
     this.#queries = new QueryRunner(readServices)
@@ -316,6 +320,12 @@ export class SqlService {
         return this.#withDatabase(command, ({ writer }) => writer.importChecks.start(command))
       case 'putCommit':
         return this.#withDatabase(command, ({ writer }) => writer.enqueue(command))
+      case 'measureTables':
+        return this.#measurements.start(command)
+      case 'storeStatistics':
+        return this.#withDatabase({ ...command, isMaintenance: true }, ({ writer }) =>
+          writer.enqueue(statisticsTask(writer, command)),
+        )
       case 'begin':
         return this.#withDatabase(command, (database) => {
           if (command.readOnly) return this.#reads.begin(command, database)

@@ -118,6 +118,10 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     return this.#isRunning || Boolean(this.holder ?? this.long) || !this.#queue.isEmpty
   }
 
+  get concurrent(): ReadonlySet<WriteTransaction> {
+    return this.#concurrent
+  }
+
   get contention(): LongWriteHost['contention'] {
     return this.#queue.contention
   }

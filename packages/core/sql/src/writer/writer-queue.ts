@@ -41,6 +41,8 @@ export type WriterTask = (
       readonly requestId: number
       /** Whether it may run on top of speculative commits. */
       readonly speculates: boolean
+      /** If true, the holder of the write lock is not ended for keeping this task waiting. */
+      readonly isPatient?: boolean
       run(writer: Connection): void
       refuse(why: Failure): void
     }
@@ -117,7 +119,9 @@ export class WriterQueue {
 
   /** Who waits, besides the stream whose task ran last. */
   get contention(): Contention {
-    const others = this.#tasks.slice(this.#head).filter(({ stream }) => stream !== this.#lastStream)
+    const others = this.#tasks
+      .slice(this.#head)
+      .filter((task) => task.stream !== this.#lastStream && !('isPatient' in task))
     if (others.length === 0) return 'nobody'
     const isShared = others.some(({ principal = 0 }) => principal !== this.#lastPrincipal)
     return isShared ? 'another principal' : 'another client'

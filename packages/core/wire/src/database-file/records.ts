@@ -17,6 +17,21 @@ export function decodeRecord(record: Buffer): ShadowValue[] {
   return values
 }
 
+/** Returns up to `countMax` leading values of a record, whose end may be missing. */
+export function decodeRecordStart(start: Buffer, countMax: number): ShadowValue[] {
+  const values: ShadowValue[] = []
+  try {
+    const header = new ByteReader(start)
+    const headerBytes = toCount(header.varint())
+    const body = new ByteReader(start, headerBytes)
+    while (header.at < headerBytes && values.length < countMax)
+      values.push(readValue(toCount(header.varint()), body))
+  } catch (error) {
+    if (!(error instanceof DamagedFile)) throw error
+  }
+  return values
+}
+
 function readValue(type: number, body: ByteReader): ShadowValue {
   const { bytes } = body
   if (type === 0) return null

@@ -185,11 +185,7 @@ export const DATABASE_ENDPOINTS = [
 async function refuseIfFilled(client: Client, name: string, options: OperationOptions) {
   const objects = await client
     .database(name)
-    .query(
-      "select 1 from sqlite_schema where name not glob 'sqlite_quorumlite_*' limit 1",
-      [],
-      options,
-    )
+    .query("select 1 from sqlite_schema where name not glob 'sqlite_*' limit 1", [], options)
     .catch((error: unknown) => {
       if (error instanceof QuorumliteError && error.code === 'DATABASE_NOT_FOUND') return []
       throw error

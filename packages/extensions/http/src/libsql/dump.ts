@@ -31,14 +31,16 @@ interface Plan {
   readonly after: string
 }
 
+/** The leader can create sqlite_stat1 at any time, which is no change of the schema. */
+const IS_DUMPED = "sql not null and name <> 'sqlite_stat1'"
 const SCHEMA_QUERY = `
   select type, name, sql,
     case when type = 'table' and rootpage > 0 then
       (select json_group_array(json_array(name, hidden)) from pragma_table_xinfo(s.name)) else '[]' end,
     name not in (select name from pragma_table_list where wr)
-  from sqlite_schema s where sql not null order by rowid`
+  from sqlite_schema s where ${IS_DUMPED} order by rowid`
 /** The first row of the query for the data, which shows whether the schema has changed meanwhile. */
-const SCHEMA_TEXT = `select cast(coalesce(group_concat(sql, ';' order by rowid), '') as blob) from sqlite_schema`
+const SCHEMA_TEXT = `select cast(coalesce(group_concat(sql, ';' order by rowid), '') as blob) from sqlite_schema where ${IS_DUMPED}`
 /** SQLite limits the terms of a compound query and the depth of an expression, so both are nested. */
 const GROUP_SIZE = 50
 /** The texts of the schema are in memory this many times, mostly in the query for the rows. */

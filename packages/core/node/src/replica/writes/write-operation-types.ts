@@ -1,4 +1,4 @@
-import type { UploadedFile } from '@quorumlite/sql'
+import type { StatisticsUpdate, UploadedFile } from '@quorumlite/sql'
 import type {
   AccessChange,
   CaptureRequest,
@@ -44,6 +44,8 @@ type Action =
       readonly writes: EncodedWrites
       /** A request about the change feed, which runs instead of statements. */
       readonly capture?: CaptureRequest
+      /** Planner statistics, which the leader stores instead of running statements. */
+      readonly statistics?: StatisticsUpdate
       readonly timeoutMs?: number
     } & FromClient)
   | {

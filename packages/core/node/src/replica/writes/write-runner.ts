@@ -54,6 +54,13 @@ export class WriteRunner {
     switch (operation.kind) {
       case 'execute': {
         const { database, count, statements } = operation.writes
+        const { statistics: update } = operation
+        if (update)
+          return this.#runIn(database, write, ({ id }) => ({
+            kind: 'storeStatistics',
+            database: id,
+            update,
+          }))
         return this.#runIn(database, write, (target) => ({
           kind: 'execute',
           database: target.id,

@@ -16,6 +16,7 @@ import { planCopyTrim } from './copy-trim.ts'
 import type { GatedWrites, PlacementGate } from './fleet.ts'
 import { encodeMetadataOperation } from './metadata-operations.ts'
 import { PendingWrite, type DraftProgress, type Respond } from './pending-writes.ts'
+import { PlannerStatistics } from './planner-statistics.ts'
 import { ProvisionalDatabases } from './provisional-databases.ts'
 import type { WriteAdmission } from './write-admission.ts'
 import {
@@ -76,6 +77,7 @@ export class WriteService {
   #refusesTransactions = false
   /** Defined while this node runs writes. */
   #feedExpiry: FeedExpiry | undefined
+  #plannerStatistics: PlannerStatistics | undefined
   #internalWrites = 0
 
   constructor(options: WriteServiceOptions) {
@@ -214,6 +216,7 @@ export class WriteService {
     if (!this.isOpen) return
     this.#options.gate.tick()
     this.#feedExpiry?.tick()
+    this.#plannerStatistics?.tick()
     // Unfreezing a database is not a request, so there is no completion to release its held writes.
     this.#releaseHeld()
   }
@@ -261,6 +264,13 @@ export class WriteService {
       openTransactions: this.openTransactions,
       trim: (request) => this.#trimFeed(request, term),
     })
+    this.#plannerStatistics = new PlannerStatistics({
+      state,
+      sql,
+      published,
+      clock,
+      store: (database, statistics) => this.#writeInternally(database, { statistics }, term),
+    })
     this.#releaseHeld()
   }
 
@@ -272,7 +282,7 @@ export class WriteService {
     const { epochs, commits, sql, pending } = this.#options
     this.#isDraining = false
     this.#held.clear()
-    this.#feedExpiry = undefined
+    this.#feedExpiry = this.#plannerStatistics = undefined
     commits.endTerm()
     if (this.term > 0) {
       epochs.endTerm()
@@ -373,20 +383,29 @@ export class WriteService {
     }
   }
 
-  /** Trims a change feed without a client's request. Session 0 makes the log record no result. */
-  #trimFeed(value: TrimChangesRequest, term: number): Promise<void> {
+  async #trimFeed(value: TrimChangesRequest, term: number): Promise<void> {
+    await this.#writeInternally(value.database, { capture: { kind: 'trimChanges', value } }, term)
+  }
+
+  /**
+   * Runs a write without a client's request, and resolves with its error, if any. Session 0 makes the
+   * log record no result.
+   */
+  #writeInternally(
+    database: string,
+    work: Pick<Extract<WriteOperation, { kind: 'execute' }>, 'capture' | 'statistics'>,
+    term: number,
+  ): Promise<QuorumliteError | undefined> {
     const { admission, pending } = this.#options
     if (!this.isOpen || this.term !== term || this.refusal || admission.diskRefusal('execute'))
-      return Promise.resolve()
+      return Promise.resolve(new QuorumliteError('UNAVAILABLE', 'the node accepts no writes now'))
     return new Promise((resolve) => {
       const request = { session: 0, sequenceNumber: ++this.#internalWrites, lowWatermark: 0 }
-      const writes = { database: value.database, count: 1, statements: new Uint8Array(0) }
-      const operation = {
-        kind: 'execute',
-        writes,
-        capture: { kind: 'trimChanges', value },
-      } as const
-      const write = new PendingWrite(request, operation, [{ respond: () => resolve() }])
+      const writes = { database, count: 1, statements: new Uint8Array(0) }
+      // A committed write finds no session in which to look up its result.
+      const respond: Respond = (it) =>
+        resolve(it.kind === 'failure' && it.error.code !== 'SESSION_EXPIRED' ? it.error : undefined)
+      const write = new PendingWrite(request, { kind: 'execute', writes, ...work }, [{ respond }])
       pending.add(write)
       this.#run(write)
     })

@@ -115,6 +115,10 @@ export class WriteTransaction implements OpenTransaction {
     transactions.add(this)
   }
 
+  get openMs(): number {
+    return this.#deadline.openMs
+  }
+
   step(requestId: number, given: Statement): void {
     const { unsentResults, report } = this.#host.services
     if (this.#ahead) return this.#refuseAfterLogs(requestId)
