@@ -148,6 +148,10 @@ const uint8_t *QL_EXPORT(ql_root_in_use)(ql_store *store, uint32_t position);
 ** Returns the page number to continue from, or 0 at the end. */
 uint32_t QL_EXPORT(ql_load_pages)(ql_store *store, uint32_t from, uint32_t count);
 
+/* Evicts those pages of one store that are on disk, from page `from` on, and examines at most `count` pages. Returns
+** the page number to continue from, or 0 at the end. */
+uint32_t QL_EXPORT(ql_unload_pages)(ql_store *store, uint32_t from, uint32_t count);
+
 /* Limits the memory for the pages and page tables of all stores. By default there is no limit. Pages that are not on
 ** disk yet cannot be evicted, so they may exceed the limit. */
 void QL_EXPORT(ql_set_page_memory)(double bytes);

@@ -129,6 +129,7 @@ static void background(void) {
   if (what < 7) step_checkpoint(side);
   else if (what < 11) step_snapshot(&snapshots[random_below(PINS)], one);
   else if (what < 13) ql_evict_pages(random_below(2) ? 1e12 : random_below(40000));
+  else if (what < 14 && random_below(2)) ql_unload_pages(side->store, 1 + random_below(300), random_below(200));
   else if (what < 14) ql_load_pages(side->store, 1 + random_below(300), random_below(50));
   else if (what < 15) ql_set_page_memory(random_below(300000));
   else ql_readers_collect();

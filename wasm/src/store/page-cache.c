@@ -95,6 +95,17 @@ uint32_t ql_load_pages(ql_store *store, uint32_t from, uint32_t count) {
   return 0;
 }
 
+uint32_t ql_unload_pages(ql_store *store, uint32_t from, uint32_t count) {
+  uint32_t pgno = store->root ? ql_next_chunked_page(store, from) : 0;
+  for (; pgno != 0 && count > 0; count--) {
+    evict(store, ql_slot_find(store, pgno));
+    if ((pgno + 1) % QL_CHUNK_PAGES == 0) ql_chunk_trim(store, pgno);
+    pgno = ql_next_chunked_page(store, pgno + 1);
+  }
+  ql_limbo_collect();
+  return pgno;
+}
+
 /* Evicts pages while it moves the CLOCK hand to the end of its store, or until `*excess` bytes are
 ** freed. */
 static void sweep(ql_store *store, int64_t *excess) {

@@ -14,7 +14,7 @@ export interface DatabasesOptions {
   readonly versions: VersionHistory
   readonly addresses: PageAddresses
   readonly connections: ConnectionBudget
-  /** Called whenever a database is read or changed. */
+  /** Called whenever a database other than a draft is read or changed. */
   readonly onUse: (store: PageStore) => void
   /** Called before a store is closed, so that the reads of that store can be ended. */
   readonly onClosing: (store: PageStore, why: Failure) => void
@@ -41,7 +41,7 @@ export class Databases {
     const found = this.#byId.get(id)
     if (!found) return undefined
     this.#options.connections.touch(found)
-    if (!isMaintenance) this.#options.onUse(found.store)
+    if (!isMaintenance && found.name !== '') this.#options.onUse(found.store)
     return found
   }
 
@@ -57,7 +57,7 @@ export class Databases {
   get(id: number): Database {
     const found = this.#byId.get(id)
     assert(found, `database ${id} does not exist`)
-    this.#options.onUse(found.store)
+    if (found.name !== '') this.#options.onUse(found.store)
     return found
   }
 

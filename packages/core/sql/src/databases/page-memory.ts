@@ -36,6 +36,8 @@ const FREED_RATIO = 1 / 8
  * file cache.
  */
 const LOADED_PER_SLICE = 32
+/** Evicting this many pages takes about as long. */
+const UNLOADED_PER_SLICE = 2_048
 
 export interface PageMemoryOptions {
   readonly engine: Engine
@@ -105,6 +107,15 @@ export class PageMemory implements MemoryReclaimer {
     if (store.pageCount * PAGE_BYTES > this.bytes) return
     if (this.#loading.size === 0) this.#options.scheduler.defer(() => this.#loadNext())
     this.#loading.set(store, 1)
+  }
+
+  /**
+   * Evicts the pages of a draft that are on disk, in the background. They would displace the pages
+   * that queries use, and freeing them all when the draft ends would stall the worker.
+   */
+  unload(draft: PageStore, fromPgno: number = 1): void {
+    const next = draft.closed ? undefined : draft.unloadPages(fromPgno, UNLOADED_PER_SLICE)
+    if (next !== undefined) this.#options.scheduler.defer(() => this.unload(draft, next))
   }
 
   /** Called when a checkpoint has ended, or all databases were dropped. */

@@ -457,6 +457,10 @@ export class SqlService {
           this.#memory.retry(() => databases.pins.addRoot(command.pin, database, root))
         }
         databases.pins.unpin(command.pin)
+        for (const { database } of command.roots) {
+          const found = databases.find(database)
+          if (found?.name === '') this.#memory.unload(found.store)
+        }
         return this.#memory.onCheckpoint()
       case 'listRoots': {
         this.#engine.collectReaders()

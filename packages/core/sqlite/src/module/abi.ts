@@ -131,6 +131,7 @@ export interface Exports {
   ql_root_add(store: Pointer, version: number, root: Pointer): number
   ql_root_in_use(store: Pointer, position: number): Pointer
   ql_load_pages(store: Pointer, from: number, count: number): number
+  ql_unload_pages(store: Pointer, from: number, count: number): number
   ql_set_page_memory(bytes: number): void
   ql_maintain_pages(): number
   ql_damage_take(out: Pointer): Pointer

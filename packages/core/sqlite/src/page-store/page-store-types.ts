@@ -90,6 +90,11 @@ export interface PageStore extends AttachableStore, Disposable {
    */
   loadPages(fromPgno: number, pagesMax: number): number | undefined
   /**
+   * Evicts those pages from `fromPgno` on that are on disk, and examines at most `pagesMax` pages.
+   * Returns the page to continue from; undefined at the end.
+   */
+  unloadPages(fromPgno: number, pagesMax: number): number | undefined
+  /**
    * Publishes the committed content of another store of the engine as the next version. Open read
    * transactions keep theirs. It takes the root of `source` and shares its dirty pages, so the time
    * does not depend on the size. Throws PageStoreError STATE, NO_MEMORY.

@@ -235,6 +235,10 @@ export class WasmPageStore implements StoreHandle {
     return this.runtime.exports.ql_load_pages(this.usePointer(), fromPgno, pagesMax) || undefined
   }
 
+  unloadPages(fromPgno: number, pagesMax: number): number | undefined {
+    return this.runtime.exports.ql_unload_pages(this.usePointer(), fromPgno, pagesMax) || undefined
+  }
+
   adopt(source: PageStore): void {
     assert(
       source instanceof WasmPageStore && source.runtime === this.runtime,
