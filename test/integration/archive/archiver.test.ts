@@ -59,7 +59,7 @@ describe('an outage of the store', () => {
         (mib: number) => mib >= 64 && mib < 69,
       )
       await world.wait(5_000)
-      await world.cluster.run(world.client.pages({ since: new Map() }).catalog())
+      await world.cluster.run(world.cluster.node(0).server.replica.checkpoint())
       const last = await world.write('main')
       world.s3.fault = () => undefined
       await world.cluster.until(

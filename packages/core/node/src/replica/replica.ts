@@ -8,6 +8,7 @@ import type { MetricRegistry } from '../monitoring/metric-registry.ts'
 import type { StallDetector } from '../monitoring/stall-detector.ts'
 import type { StatementStatistics } from '../monitoring/statement-statistics.ts'
 import type { CommitHistory } from './apply/commit-history.ts'
+import type { StreamHold } from './checkpoint/log-retention.ts'
 import type { Leadership } from './leadership/create-leadership.ts'
 import type { Membership } from './membership/create-membership.ts'
 import type { ClusterPurge } from './purge/cluster-purge.ts'
@@ -75,6 +76,8 @@ export interface Replica {
   start(): Promise<void>
   /** Starts a checkpoint of what is applied now, or joins the running one. Resolves at its end. */
   checkpoint(): Promise<void>
+  /** Keeps the log for a stream of commits that makes progress. */
+  holdCommitHistory(): StreamHold
   /** Lets the next checkpoint delete the entries that are kept only for streams of commits. */
   endCommitHistory(): void
   /**

@@ -69,6 +69,9 @@ export class CommitStream extends CreditStream {
       withHidden: this.#names.size === 0,
     })
     using _demand = pages && !promptProgress ? undefined : this.replica.messages.awaitCommits()
+    const isBackup =
+      pages && this.#names.size === 0 && hasRole(this.#login.principal, 'admin', ALL_DATABASES)
+    const hold = isBackup ? this.replica.holdCommitHistory() : undefined
     let [sentAtMs, progressAtMs, readAtMs] = [-Infinity, -Infinity, -Infinity]
     let progressIndex = 0
     for (;;) {
@@ -78,6 +81,7 @@ export class CommitStream extends CreditStream {
         index: reader.index,
         timeMs: history.timeMs,
       }))
+      hold?.advance(index)
       const nowMs = clock.nowMs()
       using next = this.#watchEffects(index)
       if (end !== 'full' && records.length === 0) this.#assertCurrent()

@@ -41,16 +41,29 @@ export class PageStream extends CreditStream {
     // An earlier checkpoint may have a dropped database of this name, which the grant does not cover.
     // It may also have this one as a hidden copy.
     const appearedIndex = named?.placement?.revision ?? named?.createdIndex ?? 0
-    using pinned = await this.#pin(Math.max(index, appearedIndex))
+    using pinned = this.#needsCheckpoint
+      ? await this.#pin(Math.max(index, appearedIndex))
+      : undefined
     this.#stallCheck?.cancel()
-    const position = reads.positionAt(pinned.checkpoint.index)
+    const position = reads.positionAt(pinned?.checkpoint.index ?? state.appliedIndex)
+    const encodedState = pinned?.checkpoint.state ?? state.encode()
     const { tasks } = this.responder.stream
     for await (const chunk of await tasks.run(() =>
-      checkpointChunks(pinned, request, history.timeMs),
+      checkpointChunks(encodedState, pinned, request, history.timeMs),
     )) {
       await this.waitForCredit(IDLE_MS_MAX)
       await this.send({ kind: 'pagesChunk', value: { ...chunk, position, nodeId } })
     }
+  }
+
+  /**
+   * A request without pages is answered from memory. The archiver needs the catalog before it can
+   * follow the log, and on a busy node a checkpoint may take longer than the log is kept. A stale
+   * catalog still has to be one whose pages can be requested without a leader.
+   */
+  get #needsCheckpoint(): boolean {
+    const { sendsUnlisted, databases, consistency } = this.#request
+    return sendsUnlisted || databases.length > 0 || consistency === 'stale'
   }
 
   /** Pins a checkpoint that is recent enough for the request, and has at least this log index. */

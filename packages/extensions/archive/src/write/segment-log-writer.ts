@@ -33,7 +33,7 @@ export interface SegmentNote extends Pick<Contents, 'after' | 'through' | 'isGap
 const SEGMENT_BYTES_MAX = 16 << 20
 /**
  * While this many bytes wait for their upload, the stream of commits is not read. The nodes keep
- * their log for another minute; after that, the archive gets a gap.
+ * their log for another minute without progress; after that, the archive gets a gap.
  */
 const PENDING_BYTES_MAX = 64 << 20
 const EVENT_BYTES = 256

@@ -84,7 +84,8 @@ export class Applier {
       if (result.kind === 'configured') membersChanged = true
       // This is checked after each entry, because every batch could end inside a fragmented commit.
       this.#checkCommitBoundary()
-      checkpointer.onApplied(entry.data.length)
+      const isDraftPart = result.kind === 'committed' && 'target' in result.database
+      checkpointer.onApplied(entry.data.length, isDraftPart)
       count++
     }
     if (count < this.#entries.length) queue.whenRoom(() => this.#resume())

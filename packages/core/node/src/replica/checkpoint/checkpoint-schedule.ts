@@ -57,8 +57,12 @@ export class CheckpointSchedule {
     return this.#clock.nowMs() - this.#firstAppliedMs >= this.#limits.checkpointIntervalMs
   }
 
-  onApplied(logBytes: number): void {
-    const smallBytes = Math.min(logBytes, SMALL_ENTRY_BYTES)
+  /**
+   * A part of a draft counts in full, because the time for adopting or dropping a draft grows with
+   * the number of its pages that are not on disk.
+   */
+  onApplied(logBytes: number, isDraftPart: boolean = false): void {
+    const smallBytes = isDraftPart ? logBytes : Math.min(logBytes, SMALL_ENTRY_BYTES)
     this.#logBytes += logBytes
     this.#weightedLogBytes += smallBytes + (logBytes - smallBytes) / LARGE_ENTRY_LOG_FACTOR
     this.#firstAppliedMs ??= this.#clock.nowMs()

@@ -144,8 +144,10 @@ export class Checkpointer {
   }
 
   /** Called after each applied entry. Starts a checkpoint when enough log has accumulated. */
-  onApplied(logBytes: number): void {
-    this.#schedule.onApplied(logBytes)
+  onApplied(logBytes: number, isDraftPart: boolean = false): void {
+    const { retention, state } = this.#options
+    if (isDraftPart) retention.onDraftPart(state.appliedIndex, logBytes)
+    this.#schedule.onApplied(logBytes, isDraftPart)
     this.#startIfDue()
   }
 

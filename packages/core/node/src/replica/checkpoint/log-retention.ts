@@ -26,6 +26,12 @@ interface Hold {
   endMs: number
 }
 
+/** Keeps the log for a stream of commits. It expires by itself, so it also covers a reconnection. */
+export interface StreamHold {
+  /** Reports that the stream has sent all commits up to this index. */
+  advance(index: number): void
+}
+
 /**
  * Decides how much of the log is kept after a checkpoint: for followers that lag, for peers that
  * receive a snapshot, and for streams of commits.
@@ -42,6 +48,10 @@ export class LogRetention {
    * `commitHistoryMs` old, or dates from the start of the node.
    */
   readonly #marks: { readonly atMs: number; readonly index: number }[] = []
+  /** The position of each stream that has a hold, and when it reached that position. */
+  readonly #streams = new Set<{ index: number; atMs: number }>()
+  /** The parts of drafts that are in the log. */
+  #draftParts: { readonly index: number; readonly bytes: number }[] = []
   /** When the entries expire that the last checkpoint has kept only for streams of commits. */
   #dueAtMs = Infinity
   #keepsHistory = true
@@ -81,6 +91,29 @@ export class LogRetention {
     if (atMs - (marks.at(-1)?.atMs ?? -Infinity) >= MARK_MS)
       marks.push({ atMs, index: appliedIndex })
     while (marks.length > 1 && atMs - marks[1]!.atMs >= this.#limits.commitHistoryMs) marks.shift()
+    for (const stream of this.#streams)
+      if (atMs - stream.atMs >= this.#limits.commitHistoryMs) this.#streams.delete(stream)
+  }
+
+  onDraftPart(index: number, bytes: number): void {
+    this.#draftParts.push({ index, bytes })
+  }
+
+  /**
+   * Keeps the entries that a stream has yet to send, until it has made no progress for
+   * `commitHistoryMs`. Parts of drafts do not count toward `commitHistoryBytes` for it, because a
+   * draft can be as large as its database, and can be written faster than it is backed up.
+   */
+  holdForStream(): StreamHold {
+    const stream = { index: -1, atMs: 0 }
+    return {
+      advance: (index) => {
+        if (index <= stream.index) return
+        stream.index = index
+        stream.atMs = this.#clock.nowMs()
+        this.#streams.add(stream)
+      },
+    }
   }
 
   /**
@@ -113,6 +146,7 @@ export class LogRetention {
     const needed = Math.min(this.neededFrom(trailing), history)
     const wanted = needed < trailing ? Math.max(needed, this.#affordableFrom(end)) : trailing
     const cut = Math.max(Math.min(wanted, trailing), end - keptEntriesMax)
+    this.#draftParts = this.#draftParts.filter(({ index }) => index > cut)
     if (cut >= storage.firstIndex()) await storage.compact(cut)
   }
 
@@ -151,7 +185,14 @@ export class LogRetention {
     const { commitHistoryMs, commitHistoryBytes } = this.#limits
     const [oldest] = this.#marks
     if (!oldest || commitHistoryMs === 0 || !this.#keepsHistory) return Infinity
-    return Math.max(oldest.index, this.#storage.indexBeforeBytes(commitHistoryBytes, end))
+    const within = (bytes: number): number => this.#storage.indexBeforeBytes(bytes, end)
+    let from = Math.max(oldest.index, within(commitHistoryBytes))
+    for (const { index } of this.#streams) {
+      const unsent = this.#draftParts.filter((part) => part.index > index && part.index <= end)
+      const bytesMax = unsent.reduce((sum, { bytes }) => sum + bytes, commitHistoryBytes)
+      if (index >= within(bytesMax)) from = Math.min(from, index)
+    }
+    return from
   }
 
   /**

@@ -29,14 +29,15 @@ const RUNS_MAX = 256
 
 /**
  * Returns the chunks of the answer. The catalog is encoded at once, while pages are read from disk
- * only when their chunk is needed.
+ * only when their chunk is needed. A request without pages needs no pinned checkpoint.
  */
 export function checkpointChunks(
-  pinned: PinnedCheckpoint,
+  encodedState: Uint8Array,
+  pinned: PinnedCheckpoint | undefined,
   request: PagesRequest,
   defaultTimeMs: number,
 ): AsyncGenerator<Content> {
-  const state = decodeReplicatedState(pinned.checkpoint.state)
+  const state = decodeReplicatedState(encodedState)
   const catalog = toCatalog(state, request.database, defaultTimeMs)
   const encoded = encodeReplicatedState(catalog)
   const since = new Map(request.databases.map((id, i) => [id, request.since[i] ?? 0]))
@@ -52,7 +53,7 @@ export function checkpointChunks(
     }
     let [runs, bytes]: [PageRun[], number] = [[], 0]
     for (const database of selected) {
-      for await (const run of readRuns(pinned, state, database, since.get(database.id) ?? 0)) {
+      for await (const run of readRuns(pinned!, state, database, since.get(database.id) ?? 0)) {
         bytes += run.data.length + run.holes.length * 4
         if (runs.push(run) < RUNS_MAX && bytes < EXPORT_CHUNK_BYTES_MAX) continue
         yield { catalog: NO_BYTES, catalogContinues: false, runs, last: false }

@@ -47,7 +47,7 @@ const EMPTY = { name: '', data: NO_BYTES, database: undefined, draftOf: 0, other
 
 /**
  * Reads the commit history from one position on, in batches of about one chunk. A reader does not
- * keep the log from being truncated.
+ * itself keep the log from being truncated.
  */
 export class CommitReader {
   readonly #history: CommitHistory

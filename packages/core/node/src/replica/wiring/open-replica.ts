@@ -277,6 +277,7 @@ function createReplica(parts: Parts): Replica {
     wake: () => core.loop.wake(),
     start: () => Promise.race([teardown.failed, start(parts)]),
     checkpoint: () => checkpointer.checkpoint(),
+    holdCommitHistory: () => core.retention.holdForStream(),
     endCommitHistory: () => core.retention.endHistory(),
     beforeClose: (close) => teardown.add(close),
     fail: teardown.fail,
