@@ -1,4 +1,4 @@
-// A PostgreSQL server to import from. It is taken from Debian's package, or from PATH.
+// A PostgreSQL server to import from. It is taken from PG_BIN, Debian's package, or PATH.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
@@ -10,7 +10,8 @@ import { makeDirectory, removeDirectory } from './temporary-directory.ts'
 
 const DEBIAN = '/usr/lib/postgresql'
 
-function postgresProgram(name: string): string {
+export function postgresProgram(name: string): string {
+  if (process.env['PG_BIN']) return join(process.env['PG_BIN'], name)
   const versions = existsSync(DEBIAN)
     ? readdirSync(DEBIAN).toSorted((a, b) => Number(b) - Number(a))
     : []

@@ -18,6 +18,7 @@ export interface PostgresFlags {
   readonly schema?: readonly string[]
   readonly exclude?: readonly string[]
   readonly cast?: readonly string[]
+  readonly allowLostData?: boolean
   readonly allowLostConstraints?: boolean
   readonly allowLossyCasts?: boolean
   readonly dryRun?: boolean
@@ -27,6 +28,7 @@ const OWN_FLAGS = [
   'schema',
   'exclude',
   'cast',
+  'allowLostData',
   'allowLostConstraints',
   'allowLossyCasts',
   'dryRun',
@@ -37,6 +39,7 @@ const HEADINGS: Readonly<Record<PostgresFinding['kind'], string>> = {
   'not-translated': 'Not translated',
   'lossy-cast': 'Changed values (requires --allow-lossy-casts)',
   'lost-constraint': 'Lost constraints (requires --allow-lost-constraints)',
+  'lost-data': 'Lost data (requires --allow-lost-data)',
 }
 
 /** Each message lists this many objects, except in a dry run. */
@@ -56,7 +59,11 @@ export function addPostgresFlags(command: CommandUnknownOpts): void {
     repeatable,
   )
   command.option('--allow-lossy-casts', 'import even if a cast changes values')
-  command.option('--allow-lost-constraints', 'import even if some constraints cannot be translated')
+  command.option(
+    '--allow-lost-constraints',
+    'import even if constraints, triggers, rules or policies are lost',
+  )
+  command.option('--allow-lost-data', 'import even if some data is left behind')
   command.option('--dry-run', 'print the translated schema and the report, and import nothing')
 }
 
@@ -92,7 +99,7 @@ export async function fromPostgres(
     const comments = describeFindings(plan.findings, Infinity).map((line) => `-- ${line}`.trimEnd())
     return io.out(flags.json ? toJson(plan) : [printableLines(plan.schema), ...comments].join('\n'))
   }
-  const { db: database, replace, allowLossyCasts, allowLostConstraints } = flags
+  const { db: database, replace, allowLossyCasts, allowLostConstraints, allowLostData } = flags
   if (database === undefined) throw usage('--db NAME is required')
   await using client = await connect(database)
   const result = await loadFromPostgres(client, database, url, {
@@ -100,6 +107,7 @@ export async function fromPostgres(
     replace,
     allowLossyCasts,
     allowLostConstraints,
+    allowLostData,
     onProgress: (progress) =>
       io.progress(
         'table' in progress

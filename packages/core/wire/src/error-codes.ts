@@ -292,7 +292,7 @@ export const ERROR_CODES = {
   },
   LOSSY_IMPORT: {
     retryable: false,
-    hint: 'Review the report of a dry run. Accept the losses with the allowLostConstraints or allowLossyCasts option, or change the casts.',
+    hint: 'Review the report of a dry run. Accept the losses with the allowLostData, allowLostConstraints or allowLossyCasts option, or change the casts.',
   },
   VERIFICATION_FAILED: {
     retryable: false,

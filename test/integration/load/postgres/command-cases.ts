@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { MAIN } from '@quorumlite/harness/command-line'
 import { Subprocess } from '@quorumlite/harness/subprocess'
-import { loadFromPostgres } from 'quorumlite/load'
+import { loadFromPostgres, planFromPostgres } from 'quorumlite/load'
 import { expect, test } from 'vitest'
 import { directoryForTest } from '../../../support/directories.ts'
 import type { Servers } from './servers.ts'
@@ -58,7 +58,9 @@ export function commandCases(servers: Servers): void {
     const cases = [
       [`postgres://admin:hunter2@${address}/postgres`, 'password authentication failed'],
       [`postgres://admin:12/hunter2@${address}/postgres`, 'invalid PostgreSQL URL'],
-      [`postgres://admin:hunter2#@${address}/postgres`, 'invalid PostgreSQL URL'],
+      [`postgres://admin:hunter2#@${address}/postgres`, 'password authentication failed'],
+      [`postgres://admin:a@hunter2@${address}/postgres`, 'invalid PostgreSQL URL'],
+      [`postgres://admin:12/a?hunter2=b@${address}/postgres`, 'unknown parameter'],
       [`postgres://admin:hunter2@${address}x/postgres`, 'invalid PostgreSQL URL'],
       [`postgres://admin:hunter2@${address}/postgres?sslmode=require`, 'does not support SSL'],
       [`postgres://${address}/postgres?user=admin&password=${password}`, 'no tables'],
@@ -86,16 +88,16 @@ export function commandCases(servers: Servers): void {
     const { name } = servers.create(`create role reader login password 'reader';
       create table t (a int); insert into t values (1), (2); grant select on t to reader;
       alter table t enable row level security; create policy some_rows on t using (a = 1)`)
-    await expect(
-      loadFromPostgres(
-        servers.client,
-        name,
-        `postgres://reader:reader@${servers.postgres.address}/${name}`,
-      ),
-    ).rejects.toMatchObject({
-      message: expect.stringContaining('row-level security'),
-      hint: expect.stringContaining('BYPASSRLS'),
-    })
+    const url = `postgres://reader:reader@${servers.postgres.address}/${name}`
+    for (const call of [
+      () => loadFromPostgres(servers.client, name, url),
+      () => planFromPostgres(url),
+    ]) {
+      await expect(call()).rejects.toMatchObject({
+        message: expect.stringContaining('row-level security'),
+        hint: expect.stringContaining('BYPASSRLS'),
+      })
+    }
   })
 
   test('reads one snapshot while the source is written to', async () => {

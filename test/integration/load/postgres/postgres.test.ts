@@ -2,6 +2,7 @@
 import { hasPostgres } from '@quorumlite/harness/postgres-server'
 import { describe } from 'vitest'
 import { commandCases } from './command-cases.ts'
+import { lossCases } from './loss-cases.ts'
 import { schemaCases } from './schema-cases.ts'
 import { serversForSuite } from './servers.ts'
 import { valueCases } from './value-cases.ts'
@@ -10,5 +11,6 @@ describe.skipIf(!hasPostgres())('an import from PostgreSQL', () => {
   const servers = serversForSuite()
   valueCases(servers)
   schemaCases(servers)
+  lossCases(servers)
   commandCases(servers)
 })

@@ -157,7 +157,7 @@ export function schemaCases(servers: Servers): void {
   })
 
   test('defaults and generated columns give new rows the format of imported rows', async () => {
-    const { db, rows, objects } = await servers.load(`
+    const script = `
       create domain code as text default 'none';
       create table t (
         a numeric(6,2) default 1.005, b numeric(30,3) default 2, c bool default true, d text[] default array['a', 'b c'],
@@ -171,8 +171,9 @@ export function schemaCases(servers: Servers): void {
         a timestamptz default now(), b timestamp(3) default current_timestamp, c date default current_date + 1,
         d timestamptz default now() + interval '1 month 1 hour', e timestamp default (now() at time zone 'utc'),
         f uuid default gen_random_uuid(), g text default gen_random_uuid(), h date default now(), i timestamptz(0) default now());
-      insert into clock default values`)
-    expect(objects('not-translated')).toEqual(['expression of t.third'])
+      insert into clock default values`
+    const { db, rows, objects } = await servers.load(script, { allowLostConstraints: true })
+    expect(objects('lost-constraint')).toEqual(['expression of t.third'])
     await db.execute('insert into t (third) select third from t; insert into clock default values')
     const [imported, inserted] = await rows('select * from t')
     expect(inserted).toEqual(imported)
@@ -237,7 +238,7 @@ export function schemaCases(servers: Servers): void {
   })
 
   test('partitions are merged, and inheriting tables stay apart', async () => {
-    const { db, tables } = await servers.load(`
+    const script = `
       create table shop (id int primary key); insert into shop values (1);
       create table sale (id serial, day date, shop int, code text, primary key (day, id)) partition by range (day);
       create table old partition of sale for values from (minvalue) to ('2020-01-01');
@@ -247,7 +248,9 @@ export function schemaCases(servers: Servers): void {
       create index on sale (shop);
       insert into sale (day, shop, code) values ('2019-01-01', 1, 'a'), ('2021-01-01', 1, 'a');
       create table refund (day date, id int, foreign key (day, id) references sale on delete cascade deferrable initially deferred);
-      create table animal (name text); create table dog (breed text) inherits (animal); insert into dog values ('Rex', 'pug');`)
+      create table animal (name text); create table dog (breed text) inherits (animal); insert into dog values ('Rex', 'pug');`
+    const { db, tables, objects } = await servers.load(script, { allowLostData: true })
+    expect(objects('lost-data')).toEqual(['animal'])
     expect(tables.map((it) => `${it.name} ${it.rows}`)).toEqual([
       'animal 0',
       'dog 1',

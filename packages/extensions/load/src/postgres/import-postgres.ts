@@ -94,15 +94,10 @@ async function copy(
     const plan = await planImport(snapshot, catalog, options.casts ?? {}, divergences)
     refuseLosses(plan.findings, options)
     try {
-      const image = await buildImage(
-        snapshot,
-        plan,
-        catalog.locale.isUtf8,
-        (phase, table, rows) => {
-          options.signal?.throwIfAborted()
-          options.onProgress?.({ phase, table, rows })
-        },
-      )
+      const image = await buildImage(snapshot, plan, catalog.isUtf8, (phase, table, rows) => {
+        options.signal?.throwIfAborted()
+        options.onProgress?.({ phase, table, rows })
+      })
       return { ...image, plan }
     } catch (error) {
       if (!(error instanceof Divergence) || divergences.has(error.id)) throw error

@@ -22,7 +22,9 @@ export interface PostgresPlanOptions {
 export interface PostgresLoadOptions extends PostgresPlanOptions {
   /** Overwrites a database that already contains tables. Default: false. */
   readonly replace?: boolean | undefined
-  /** Imports even if some constraints cannot be translated. Default: false. */
+  /** Imports even if some data is left behind, such as large objects. Default: false. */
+  readonly allowLostData?: boolean | undefined
+  /** Imports even if constraints, triggers, rules or policies are lost. Default: false. */
   readonly allowLostConstraints?: boolean | undefined
   /** Imports even if a cast changes values. Default: false. */
   readonly allowLossyCasts?: boolean | undefined
@@ -70,6 +72,7 @@ export const PLAN_RULE: OptionRule = rule.object<PostgresPlanOptions>(PLAN_RULES
 export const LOAD_RULE: OptionRule = rule.object<PostgresLoadOptions>({
   ...PLAN_RULES,
   replace: rule.boolean,
+  allowLostData: rule.boolean,
   allowLostConstraints: rule.boolean,
   allowLossyCasts: rule.boolean,
   onProgress: rule.callback,

@@ -18,6 +18,8 @@ import {
 interface Check {
   readonly name: string
   readonly object: string
+  /** A condition, in PostgreSQL, for the rows that violate it. It is absent if none can. */
+  readonly violation?: string | undefined
   readonly translate: (scope: Scope) => Promise<string>
 }
 
@@ -25,7 +27,18 @@ interface Check {
 export async function planChecks(planning: Planning, table: Table): Promise<string[]> {
   const names = new Names()
   const clauses: string[] = []
-  for (const check of [...typeChecks(planning, table), ...(await tableChecks(planning, table))]) {
+  const checks = [...typeChecks(planning, table), ...tableChecks(planning, table)]
+  const violations = await countRows(
+    planning,
+    table.source,
+    checks.map(({ violation }) => violation),
+  )
+  for (const [i, check] of checks.entries()) {
+    if (violations[i]! > 0) {
+      const message = `SQLite does not allow the existing rows that violate it (${violations[i]}).`
+      planning.report.add('lost-constraint', check.object, message)
+      continue
+    }
     const name = names.claim(check.name)
     const sql = await attempt(() =>
       check.translate(tableScope(planning, table, 'check', check.object)),
@@ -40,13 +53,18 @@ export async function planChecks(planning: Planning, table: Table): Promise<stri
   return clauses
 }
 
-async function tableChecks(planning: Planning, table: Table): Promise<Check[]> {
-  const { catalog, report } = planning
+function tableChecks({ catalog, report }: Planning, table: Table): Check[] {
   const { oid } = table.source
   const nullable = new Set(
     table.columns.filter(({ source }) => !source.isNotNull).map(({ source }) => source.name),
   )
-  const declared = [
+  for (const column of catalog.columns.get(oid)!.filter((it) => it.isViolated))
+    report.add(
+      'lost-constraint',
+      `NOT NULL on ${columnLabel(table, column)}`,
+      'SQLite does not allow the existing rows that violate it.',
+    )
+  return [
     ...catalog.constraints
       .get(oid)!
       .filter((it) => it.kind === 'check' && !it.definition.endsWith(' NOT ENFORCED')),
@@ -54,46 +72,34 @@ async function tableChecks(planning: Planning, table: Table): Promise<Check[]> {
     ...catalog.columns
       .get(oid)!
       .filter((it) => it.isNotNull && nullable.has(it.name))
-      .map(({ relation, name }) => ({
+      .map(({ relation, name, type }) => ({
         relation,
         name: `${name}_not_null`,
-        expression: `${quoteName(name)} IS NOT NULL`,
+        expression: type.isComposite
+          ? `num_nulls(${quoteName(name)}) = 0`
+          : `${quoteName(name)} IS NOT NULL`,
         isValid: true,
       })),
   ].map(({ relation, name, expression, isValid }) => {
     const { bound } = catalog.relations.get(relation)!
+    const condition = bound === null ? expression! : `NOT (${bound}) OR (${expression})`
     return {
       name,
-      isValid,
-      expression: bound === null ? expression! : `NOT (${bound}) OR (${expression})`,
+      object: `constraint ${name} on ${labelOf(table.source)}`,
+      violation: isValid ? undefined : `NOT (${condition})`,
+      translate: (scope) => translateCondition(condition, scope),
     }
-  })
-  const violations = await countRows(
-    planning,
-    table.source,
-    declared.map(({ isValid, expression }) => (isValid ? undefined : `NOT (${expression})`)),
-  )
-  return declared.flatMap(({ name, expression }, i) => {
-    const object = `constraint ${name} on ${labelOf(table.source)}`
-    if (violations[i] === 0)
-      return [{ name, object, translate: (scope) => translateCondition(expression, scope) }]
-    report.add(
-      'lost-constraint',
-      object,
-      `It is NOT VALID, and SQLite does not allow the rows that violate it (${violations[i]}).`,
-    )
-    return []
   })
 }
 
 function typeChecks({ report }: Planning, table: Table): Check[] {
   return table.columns.flatMap(({ name, source, storage }) => {
     const label = columnLabel(table, source)
-    if (source.type.element?.domains.some((it) => it.isNotNull || it.checks.length > 0))
+    if (source.type.hasConstrainedParts)
       report.add(
         'lost-constraint',
         label,
-        "SQLite cannot check a domain's constraints on the elements of an array.",
+        "SQLite cannot check a domain's constraints on the parts of an array, range or composite value.",
       )
     const value = { sql: quoteName(name), storage }
     const checks: Check[] = source.type.domains
@@ -101,6 +107,9 @@ function typeChecks({ report }: Planning, table: Table): Check[] {
       .map((check) => ({
         name: `${name}_${check.name}`,
         object: `constraint ${check.name} on ${label}`,
+        violation: check.isValid
+          ? undefined
+          : `(SELECT NOT (${check.expression}) FROM (SELECT ${quoteName(source.name)} AS value) v)`,
         translate: (scope) =>
           translateCondition(check.expression, { ...scope, column: () => value }),
       }))

@@ -3,7 +3,7 @@
 import { OptionError, quoteName, quoteText } from '@quorumlite/wire'
 import type { Column } from '../source/catalog.ts'
 import { namesOf, type Relation, toFrom } from '../source/relations.ts'
-import { collate } from '../sql/expression.ts'
+import { collate } from '../sql/collation.ts'
 import { Names } from '../sql/names.ts'
 import { CASTS, defaultStorage, type PostgresCast } from '../storage/choose-storage.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -83,7 +83,7 @@ export async function planColumns(
     const [label, name, count] = [columnLabel({ source }, column), claimed.get(column)!, counts[i]!]
     const { fallback, loses } = storages[i]!
     const chosen = count > 0 && fallback ? fallback.storage : storages[i]!
-    const { storage } = collate({ sql: '', storage: chosen }, column.collation, planning)
+    const { storage } = collate({ sql: '', storage: chosen }, column.collation)
     if (count > 0 && loses)
       report.add(
         'lossy-cast',
@@ -92,11 +92,11 @@ export async function planColumns(
       )
     if (name !== column.name) report.add('difference', label, `Renamed to ${name}.`)
     if (storage.difference) report.add('difference', label, storage.difference)
-    if (column.collation !== null && storage.compares !== 'order')
+    if (!column.collation.isDefault && storage.compares !== 'order')
       report.add(
         'difference',
         label,
-        `The collation ${column.collation} is replaced by a comparison of code points.`,
+        `The collation ${column.collation.name} is replaced by a comparison of code points.`,
       )
     return { name, source: column, storage }
   })

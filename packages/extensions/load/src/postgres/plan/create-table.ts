@@ -1,4 +1,5 @@
 import { quoteName } from '@quorumlite/wire'
+import type { Column } from '../source/catalog.ts'
 import { assign } from '../sql/casts.ts'
 import { translate } from '../sql/expression.ts'
 import { attempt, bare, inOrder, parseExpression, Untranslatable } from '../sql/term.ts'
@@ -44,7 +45,7 @@ export async function planCreateTable(
       // An INTEGER PRIMARY KEY would get a generated value where PostgreSQL rejects NULL.
       storage.declared === 'INTEGER' && isKey && primaryKey.length === 1 ? 'INT' : storage.declared,
       storage.collation && `COLLATE ${storage.collation}`,
-      (source.isNotNull || source.type.domains.some((it) => it.isNotNull)) && 'NOT NULL',
+      isNotNull(source) && 'NOT NULL',
       value,
     ]
       .filter(Boolean)
@@ -61,6 +62,10 @@ export async function planCreateTable(
   }
 }
 
+function isNotNull(column: Column): boolean {
+  return column.isNotNull || column.type.domains.some((it) => it.isNotNull)
+}
+
 /** Returns the clause with the column's default or generation expression. */
 async function translateValue(
   planning: Planning,
@@ -71,9 +76,11 @@ async function translateValue(
   const { name, source, storage } = column
   const { report } = planning
   const object = `${source.isGenerated ? 'expression' : 'default'} of ${columnLabel(table, source)}`
+  // Without its default, a NOT NULL column makes an insert fail. Any other column gets a wrong value.
+  const kind = source.isGenerated || !isNotNull(source) ? 'lost-constraint' : 'not-translated'
   if (source.sequence !== null) {
     report.add(
-      'not-translated',
+      kind,
       object,
       'SQLite generates values only for one increasing, unique integer column of a table. Take this value from its sequence when you insert.',
     )
@@ -95,7 +102,7 @@ async function translateValue(
     const remedy = source.isGenerated
       ? 'The values were copied, and your application must now write them.'
       : 'Pass a value when you insert.'
-    report.add('not-translated', object, `${problem} ${remedy}`)
+    report.add(kind, object, `${problem} ${remedy}`)
     return undefined
   }
   if (source.isGenerated) return `GENERATED ALWAYS AS (${bare(term.sql)}) STORED`

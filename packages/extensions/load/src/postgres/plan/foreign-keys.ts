@@ -58,7 +58,7 @@ export async function planForeignKeys(
       report.add(
         'difference',
         object,
-        'Some existing rows violate this NOT VALID key. PRAGMA foreign_key_check lists them.',
+        'Some existing rows violate this key. PRAGMA foreign_key_check lists them.',
       )
 
     const columns = key.columns.map((name) => quoteName(columnOf(table, name).name))
@@ -118,8 +118,8 @@ async function hasOrphans(
   const columns = key.columns.map((name) => `child.${quoteName(name)}`)
   const matches = key.parentColumns.map((name, i) => `parent.${quoteName(name)} = ${columns[i]}`)
   const rows = await snapshot.query(
-    `SELECT FROM ${toFrom(table.source)} child WHERE num_nulls(${columns.join(', ')}) = 0
-       AND NOT EXISTS (SELECT FROM ${toFrom(parent.source)} parent WHERE ${matches.join(' AND ')}) LIMIT 1`,
+    `SELECT FROM ${toFrom(table.source, 'child')} WHERE num_nulls(${columns.join(', ')}) = 0
+       AND NOT EXISTS (SELECT FROM ${toFrom(parent.source, 'parent')} WHERE ${matches.join(' AND ')}) LIMIT 1`,
   )
   return rows.length > 0
 }

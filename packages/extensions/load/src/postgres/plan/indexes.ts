@@ -4,8 +4,8 @@ import { quoteName } from '@quorumlite/wire'
 import type { IndexElem, IndexStmt } from 'libpg-query'
 import type { Index } from '../source/catalog.ts'
 import { labelOf } from '../source/relations.ts'
-import { changeCase } from '../sql/casts.ts'
-import { collate, translate, truthOf } from '../sql/expression.ts'
+import { changeCase, coarserKey, collate } from '../sql/collation.ts'
+import { translate, truthOf } from '../sql/expression.ts'
 import {
   attempt,
   bare,
@@ -37,7 +37,10 @@ export interface Indexes {
 }
 
 interface Translated {
-  readonly keys: readonly (Term & { readonly order: string })[]
+  readonly keys: readonly (Term & {
+    readonly order: string
+    readonly coarser: string | undefined
+  })[]
   readonly where: string
   readonly statement: IndexStmt
 }
@@ -57,8 +60,10 @@ export async function planIndexes(
   const definitions = new Map<string, Definition>()
   const uniqueKeys: string[][] = []
   for (const index of catalog.indexes.get(table.source.oid)!) {
-    const isConstraint = index.isUnique || index.isExclusion
+    const isConstraint = index.isUnique || index.isExclusion || index.isViolated
     const object = `${index.isPrimary ? 'primary key' : isConstraint ? 'constraint' : 'index'} ${index.name} on ${labelOf(table.source)}`
+    if (index.isViolated)
+      report.add('lost-constraint', object, 'The rows of inheriting tables repeat its keys.')
     const id = idOf(table.name, 'index', `${index.relation} ${index.name}`)
     const scope = tableScope(planning, table, 'stored', object)
     const result = await attempt(() => translateIndex(index, scope, table))
@@ -113,12 +118,20 @@ async function translateIndex(index: Index, scope: Scope, table: Table): Promise
   const statement = parseIndex(index)
   const method = statement.accessMethod
   if (method !== 'btree' && method !== 'hash') unsupported(`${method} indexes`)
-  const keys = await inOrder(elementsOf(statement), async ({ name, expr, collation, ordering }) => {
+  const keys = await inOrder(elementsOf(statement), async (element) => {
+    const { name, expr, collation, opclass, ordering } = element
     const term = name === undefined ? await translate(expr, scope) : scope.column([name])
-    const collated = collation ? collate(term, stringsOf(collation).at(-1)!, scope) : term
+    // An operator class with a schema is not built in, and has its own notion of equality.
+    const [, operatorClass] = stringsOf(opclass)
+    if (index.isUnique && operatorClass !== undefined && term.storage.format !== 'citext')
+      unsupported(`the operator class ${operatorClass}`)
+    const collated = collation
+      ? collate(term, await scope.catalog.collations.find(stringsOf(collation)))
+      : term
     // In an index, SQLite takes a string for the name of a column.
     const sql = term.constant === undefined ? term.sql : `coalesce(${term.sql}, NULL)`
-    return { ...collated, sql, order: ordering === 'SORTBY_DESC' ? ' DESC' : '' }
+    const order = ordering === 'SORTBY_DESC' ? ' DESC' : ''
+    return { ...collated, sql, order, coarser: coarserKey(term) }
   })
   const conditions = statement.whereClause
     ? [truthOf(await translate(statement.whereClause, scope))]
@@ -137,10 +150,13 @@ function withCollation({ sql, storage: { collation } }: Term): string {
 
 /** Returns the keys of a second index, if the first one would accept duplicates. */
 function stricterKeys({ keys, statement }: Translated, scope: Scope): string[] | undefined {
-  const hasCitext = keys.some(({ storage }) => storage.format === 'citext')
-  if (!hasCitext && !statement.nulls_not_distinct) return undefined
-  return keys.flatMap(({ sql, storage }) => {
-    const value = storage.format === 'citext' ? changeCase('lower', sql, scope) : sql
+  const isLoose = keys.some(({ storage, coarser }) => storage.format === 'citext' || coarser)
+  if (!isLoose && !statement.nulls_not_distinct) return undefined
+  return keys.flatMap(({ sql, storage, coarser = sql }) => {
+    const value =
+      storage.format === 'citext'
+        ? changeCase('lower', sql, scope.catalog.collations.default)
+        : coarser
     if (!statement.nulls_not_distinct) return [withCollation({ sql: value, storage })]
     return [`${sql} IS NULL`, withCollation({ sql: `coalesce(${value}, 0)`, storage })]
   })

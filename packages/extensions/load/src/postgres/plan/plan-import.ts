@@ -1,6 +1,6 @@
 import { QuorumliteError, quoteText } from '@quorumlite/wire'
 import type { Catalog } from '../source/catalog.ts'
-import { isTable, labelOf } from '../source/relations.ts'
+import { isTable } from '../source/relations.ts'
 import type { Snapshot } from '../source/snapshot.ts'
 import { Names } from '../sql/names.ts'
 import { inOrder } from '../sql/term.ts'
@@ -9,15 +9,11 @@ import { columnsOf, planColumns, resolveCasts } from './columns.ts'
 import { type CreatedTable, planCreateTable } from './create-table.ts'
 import { planForeignKeys } from './foreign-keys.ts'
 import { planIndexes, primaryKeyOf } from './indexes.ts'
-import {
-  type Definition,
-  nameRelation,
-  type Planning,
-  type Table,
-  type TargetColumn,
-} from './planning.ts'
+import { reportOmissions } from './omissions.ts'
+import { type Definition, nameRelation, type Table, type TargetColumn } from './planning.ts'
 import { type PostgresFinding, Report } from './report.ts'
 import { findCounter, planSequenceTable, readSequences } from './sequences.ts'
+import { planTriggers } from './triggers.ts'
 import { planViews } from './views.ts'
 
 export interface Plan {
@@ -31,6 +27,7 @@ export interface Plan {
 export interface TablePlan extends Table, CreatedTable {
   readonly primaryKey: readonly TargetColumn[]
   readonly indexes: readonly Definition[]
+  readonly triggers: readonly string[]
 }
 
 /** Translates the schema. @throws OptionError; QuorumliteError INVALID_ARGUMENT, POSTGRES_FAILED */
@@ -74,7 +71,8 @@ export async function planImport(
   const tables = await inOrder(keyed, async (table) => {
     const foreignKeys = await planForeignKeys(planning, table, byOid)
     const keys = { counter: table.counter?.column, primaryKey: table.primaryKey, foreignKeys }
-    return { ...table, ...(await planCreateTable(planning, table, keys)) }
+    const created = await planCreateTable(planning, table, keys)
+    return { ...table, ...created, triggers: await planTriggers(planning, table, keys.counter) }
   })
   const counters = keyed.flatMap(({ name, counter }) =>
     counter ? [{ ...counter, table: name }] : [],
@@ -91,7 +89,7 @@ export async function planImport(
     ],
     views: await planViews(planning, named, views),
   }
-  reportTheRest(planning)
+  await reportOmissions(planning)
   return { ...plan, findings: planning.report.findings }
 }
 
@@ -99,68 +97,9 @@ export async function planImport(
 export function schemaOf({ tables, sequences, views }: Plan): string {
   const statements = [
     ...tables.flatMap(({ create, indexes }) => [create, ...indexes.map(({ sql }) => sql)]),
+    ...tables.flatMap(({ triggers }) => triggers),
     ...views.map(({ sql }) => sql),
     ...sequences,
   ]
   return statements.map((sql) => `${sql};\n`).join('')
-}
-
-const ATTACHMENTS = {
-  trigger: 'Rewrite triggers and rules as SQLite triggers, or in your application.',
-  rule: 'Rewrite triggers and rules as SQLite triggers, or in your application.',
-  'constraint trigger': 'Rewrite it as an SQLite trigger.',
-  policy:
-    'There is no row-level security. All rows are imported, and a client that can read the table sees them all.',
-}
-
-function reportTheRest(planning: Planning): void {
-  const { catalog, report } = planning
-  for (const relation of catalog.selected) {
-    const [label, { kind }] = [labelOf(relation), relation]
-    if (
-      kind === 'materialized view' ||
-      kind === 'foreign table' ||
-      (isTable(relation) && columnsOf(planning, relation).length === 0)
-    )
-      report.add(
-        'not-translated',
-        `${kind} ${label}`,
-        'Only the rows of ordinary and partitioned tables with columns are imported.',
-      )
-    if (kind === 'partitioned table')
-      report.add(
-        'difference',
-        label,
-        'The partitions are merged into one table, which accepts rows outside their bounds.',
-      )
-    if (relation.hasHeirs)
-      report.add(
-        'difference',
-        label,
-        'Tables that inherit from it are imported separately, and its queries no longer include their rows.',
-      )
-    for (const { kind: what, name } of catalog.attachments.get(relation.oid)!)
-      report.add(
-        what === 'constraint trigger' ? 'lost-constraint' : 'not-translated',
-        `${what} ${name} on ${label}`,
-        ATTACHMENTS[what],
-      )
-  }
-  for (const routine of catalog.routines)
-    report.add(
-      'not-translated',
-      `${routine.kind} ${labelOf(routine)}`,
-      'Functions, procedures, extensions and large objects are not imported.',
-    )
-  const everywhere = (message: string): void => report.add('difference', 'all tables', message)
-  if (!catalog.locale.hasBinaryOrder)
-    everywhere("Text sorts by code point instead of the database's collation, so Z comes before a.")
-  everywhere('NULL sorts before other values. Add NULLS LAST to keep the order of PostgreSQL.')
-  everywhere(
-    'LIKE ignores the case of ASCII letters, and lower() and upper() change no others. Replace ILIKE with unicode_lower(a) LIKE unicode_lower(b).',
-  )
-  everywhere(
-    'The range of a number and the format of a date or UUID are not checked in new values.',
-  )
-  everywhere('Roles, privileges and comments are not imported.')
 }

@@ -3,19 +3,26 @@ import { QuorumliteError } from '@quorumlite/wire'
 /** Something that is not the same after the import. */
 export interface PostgresFinding {
   /**
-   * - `lost-constraint`: the target would accept data that PostgreSQL rejects. It stops the import
-   *   unless `allowLostConstraints` is set.
+   * - `lost-data`: the target would lack rows or values that the selected tables have in PostgreSQL.
+   *   It stops the import unless `allowLostData` is set.
+   * - `lost-constraint`: the target would accept a write that PostgreSQL rejects, or lack a value that
+   *   PostgreSQL derives from it. It stops the import unless `allowLostConstraints` is set.
    * - `lossy-cast`: a cast changes values. It stops the import unless `allowLossyCasts` is set.
    * - `not-translated`: the target lacks the object.
    * - `difference`: the target has the object, but it behaves differently.
    */
-  readonly kind: 'lost-constraint' | 'lossy-cast' | 'not-translated' | 'difference'
+  readonly kind: 'lost-data' | 'lost-constraint' | 'lossy-cast' | 'not-translated' | 'difference'
   /** The object in the source, such as `orders.total` or `trigger audit on orders`. */
   readonly object: string
   readonly message: string
 }
 
-const LISTED_MAX = 20
+/** The kinds of findings that stop an import, unless their option is set. */
+const LOSSES = [
+  { kind: 'lost-data', option: 'allowLostData', effect: 'lose data' },
+  { kind: 'lossy-cast', option: 'allowLossyCasts', effect: 'change values' },
+  { kind: 'lost-constraint', option: 'allowLostConstraints', effect: 'lose constraints' },
+] as const
 
 export class Report {
   readonly #findings = new Map<string, PostgresFinding>()
@@ -32,30 +39,20 @@ export class Report {
 /** @throws QuorumliteError LOSSY_IMPORT if a finding is a loss that the options do not allow */
 export function refuseLosses(
   findings: readonly PostgresFinding[],
-  allowed: {
-    readonly allowLostConstraints?: boolean | undefined
-    readonly allowLossyCasts?: boolean | undefined
-  },
+  allowed: { readonly [Option in (typeof LOSSES)[number]['option']]?: boolean | undefined },
 ): void {
-  const constraints = findings.filter(
-    (it) => it.kind === 'lost-constraint' && !allowed.allowLostConstraints,
+  const losses = LOSSES.filter(
+    ({ kind, option }) => !allowed[option] && findings.some((it) => it.kind === kind),
   )
-  const casts = findings.filter((it) => it.kind === 'lossy-cast' && !allowed.allowLossyCasts)
-  const losses = [...casts, ...constraints]
   if (losses.length === 0) return
-  const lines = losses.slice(0, LISTED_MAX).map(({ object, message }) => `  ${object}: ${message}`)
-  if (losses.length > LISTED_MAX)
-    lines.push(`  and ${losses.length - LISTED_MAX} more, which --dry-run lists`)
-  const effects = [
-    casts.length > 0 && 'change values',
-    constraints.length > 0 && 'lose constraints',
-  ]
-  const hints = [
-    casts.length > 0 &&
-      'Remove the cast, or accept the changed values with --allow-lossy-casts (allowLossyCasts).',
-    constraints.length > 0 &&
-      'To import without these constraints, and enforce them in your application, pass --allow-lost-constraints (allowLostConstraints).',
-  ]
-  const message = `the import would ${effects.filter(Boolean).join(' and ')}:\n${lines.join('\n')}`
-  throw new QuorumliteError('LOSSY_IMPORT', message, { hint: hints.filter(Boolean).join(' ') })
+  const flagOf = (option: string): string => `--${option.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`
+  const lines = losses.flatMap(({ kind, option }) => [
+    `  ${flagOf(option)}:`,
+    ...findings.filter((it) => it.kind === kind).map((it) => `    ${it.object}: ${it.message}`),
+  ])
+  const effects = losses.map(({ effect }) => effect).join(' and ')
+  const options = losses.map(({ option }) => option)
+  throw new QuorumliteError('LOSSY_IMPORT', `the import would ${effects}:\n${lines.join('\n')}`, {
+    hint: `Remove the causes, or accept all of these losses with ${options.map(flagOf).join(' ')} (${options.join(', ')}).`,
+  })
 }

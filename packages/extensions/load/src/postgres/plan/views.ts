@@ -25,7 +25,8 @@ export async function planViews(
 
   async function relation({ schemaname, relname, inh }: RangeVar): Promise<Readable> {
     const found = byName.get(`${schemaname}\0${relname}`)
-    if (found?.hasHeirs && inh) unsupported('a query that includes inheriting tables')
+    if (found?.heirs.apart.length && inh) unsupported('a query that includes inheriting tables')
+    if (found?.heirs.merged.length && !inh) unsupported('ONLY on a table with merged rows')
     return (found && (await planView(found))) ?? unsupported(`${relname}, which is not imported`)
   }
 

@@ -1,63 +1,63 @@
 // Reads the definitions of the source's objects: https://www.postgresql.org/docs/current/catalogs.html
 
+import { type Restriction, RESTRICTIONS, type Trigger, TRIGGERS } from './behaviors.ts'
+import { type Collation, Collations } from './collations.ts'
 import {
+  columnNames,
   IS_USER_SCHEMA,
   isOwnObject,
   isTable,
+  labelOf,
+  type Member,
   readRelations,
   type Relation,
   type Selection,
   selectRelations,
   toFrom,
+  toLocked,
 } from './relations.ts'
 import type { Snapshot } from './snapshot.ts'
 import { type PgType, Types } from './types.ts'
+import { hasDuplicates, type Key, withNulls } from './violations.ts'
 
 export interface Catalog {
-  readonly locale: Locale
+  readonly isUtf8: boolean
+  readonly collations: Collations
   readonly types: Types
   readonly relations: ReadonlyMap<number, Relation>
   readonly selected: readonly Relation[]
-  /** These four are grouped by relation. The objects of partitions are listed under their root. */
+  /** The partitions in the selected schemas whose table is not selected. */
+  readonly strayPartitions: readonly Relation[]
+  /** These five are grouped by relation. The objects of partitions are listed under their root. */
   readonly columns: ReadonlyMap<number, readonly Column[]>
   readonly constraints: ReadonlyMap<number, readonly Constraint[]>
   readonly indexes: ReadonlyMap<number, readonly Index[]>
-  readonly attachments: ReadonlyMap<number, readonly Attachment[]>
-  /** The functions, procedures and extensions in the selected schemas. */
+  readonly triggers: ReadonlyMap<number, readonly Trigger[]>
+  readonly restrictions: ReadonlyMap<number, readonly Restriction[]>
+  /** The functions, procedures and extensions in the selected schemas, and the event triggers. */
   readonly routines: readonly { schema: string; name: string; kind: string }[]
-}
-
-export interface Locale {
-  readonly isUtf8: boolean
-  /** Whether lower() and upper() change only ASCII letters. */
-  readonly hasAsciiCase: boolean
-  /** Whether text is sorted by its code points, as in SQLite. */
-  readonly hasBinaryOrder: boolean
-  /** The collations under which different strings can be equal. */
-  readonly looseCollations: readonly string[]
-}
-
-interface Member {
-  readonly relation: number
-  readonly name: string
+  readonly hasLargeObjects: boolean
 }
 
 export interface Column extends Member {
   readonly type: PgType
   readonly isNotNull: boolean
+  /** Whether imported rows violate its NOT NULL constraint. If so, `isNotNull` is false. */
+  readonly isViolated: boolean
   /** The default, or the expression of a generated column. */
   readonly expression: string | null
   readonly isGenerated: boolean
   /** The sequence of an identity column, or the one that the default consists of. */
   readonly sequence: number | null
-  /** Null for the database's collation. */
-  readonly collation: string | null
+  readonly isAlwaysIdentity: boolean
+  readonly collation: Collation
 }
 
 export interface Constraint extends Member {
   readonly kind: 'check' | 'foreign key'
   readonly definition: string
   readonly expression: string | null
+  /** Whether PostgreSQL has enforced it on all imported rows. */
   readonly isValid: boolean
   readonly columns: readonly string[]
   readonly parent: number
@@ -70,19 +70,13 @@ export interface Index extends Member {
   readonly isUnique: boolean
   readonly isExclusion: boolean
   readonly isImmediate: boolean
+  /** Whether imported rows violate its uniqueness. If so, it is neither unique nor primary. */
+  readonly isViolated: boolean
 }
 
-/** An object that belongs to a table, and has no translation. */
-export interface Attachment extends Member {
-  readonly kind: 'trigger' | 'constraint trigger' | 'rule' | 'policy'
-}
-
-const LOCALE = `
-  SELECT pg_encoding_to_char(encoding) = 'UTF8' AS "isUtf8", 
-    datctype IN ('C', 'POSIX') AND 'B' < 'a' AS "hasAsciiCase",
-    datcollate ~* '^(C|POSIX|C\\.UTF-?8)$' AND 'B' < 'a' AS "hasBinaryOrder",
-    ARRAY(SELECT collname::text FROM pg_collation WHERE NOT collisdeterministic) AS "looseCollations"
-  FROM pg_database WHERE datname = current_database()`
+const DATABASE = `
+  SELECT getdatabaseencoding() = 'UTF8' AS "isUtf8",
+    EXISTS (SELECT FROM pg_largeobject_metadata) AS "hasLargeObjects"`
 
 const COLUMNS = `
   SELECT attrelid AS relation, attname AS name, atttypid AS type, atttypmod AS typmod,
@@ -92,13 +86,13 @@ const COLUMNS = `
       ELSE replace(substring(pg_get_expr(adbin, adrelid)
         FROM '^nextval\\(''((?:[^'']|'''')*)''::regclass\\)$'), '''''', '''')
     END::regclass::oid AS sequence,
-    (SELECT nullif(collname, 'default') FROM pg_collation WHERE oid = attcollation) AS collation
+    attidentity = 'a' AS "isAlwaysIdentity",
+    NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'n'
+      AND conkey = ARRAY[attnum] AND NOT convalidated) AS "isValid",
+    (SELECT ARRAY[nspname, collname]::text[] FROM pg_collation c
+      JOIN pg_namespace n ON n.oid = collnamespace WHERE c.oid = attcollation) AS collation
   FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
   WHERE attrelid = ANY ($1) AND attnum > 0 AND NOT attisdropped ORDER BY attrelid, attnum`
-
-const columnNames = (relation: string, numbers: string): string => `
-  ARRAY(SELECT attname::text FROM unnest(${numbers}) WITH ORDINALITY AS k (number, position)
-    JOIN pg_attribute ON attrelid = ${relation} AND attnum = number ORDER BY position)`
 
 /** A partition's copies of the constraints and indexes of its parent are left out. */
 const CONSTRAINTS = `
@@ -115,19 +109,12 @@ const CONSTRAINTS = `
 const INDEXES = `
   SELECT indrelid AS relation, i.relname AS name, pg_get_indexdef(indexrelid) AS definition,
     indisprimary AS "isPrimary", indisunique AS "isUnique", indisexclusion AS "isExclusion",
-    indimmediate AS "isImmediate"
-  FROM pg_index JOIN pg_class i ON i.oid = indexrelid JOIN pg_class t ON t.oid = indrelid
+    indimmediate AS "isImmediate", pg_get_expr(indpred, indrelid) AS predicate,
+    to_jsonb(x) ->> 'indnullsnotdistinct' IS DISTINCT FROM 'true' AS "areNullsDistinct",
+    ARRAY(SELECT pg_get_indexdef(indexrelid, k, false) FROM generate_series(1, indnkeyatts) k) AS keys
+  FROM pg_index x JOIN pg_class i ON i.oid = indexrelid JOIN pg_class t ON t.oid = indrelid
   WHERE indrelid = ANY ($1) AND NOT i.relispartition AND indisready
   ORDER BY t.relispartition, i.relname`
-
-const ATTACHMENTS = `
-  SELECT tgrelid AS relation, tgname AS name,
-    CASE tgconstraint WHEN 0 THEN 'trigger' ELSE 'constraint trigger' END AS kind
-  FROM pg_trigger WHERE tgrelid = ANY ($1) AND NOT tgisinternal
-  UNION ALL SELECT ev_class, rulename, 'rule' FROM pg_rewrite
-    WHERE ev_class = ANY ($1) AND rulename <> '_RETURN'
-  UNION ALL SELECT polrelid, polname, 'policy' FROM pg_policy WHERE polrelid = ANY ($1)
-  ORDER BY name`
 
 const ROUTINES = `
   SELECT nspname AS schema, proname AS name,
@@ -138,19 +125,21 @@ const ROUTINES = `
   UNION SELECT nspname, extname, 'extension'
   FROM pg_extension JOIN pg_namespace n ON n.oid = extnamespace
   WHERE nspname = ANY ($1) AND ${IS_USER_SCHEMA}
-  UNION SELECT 'public', 'pg_largeobject', 'large objects in' WHERE EXISTS (SELECT FROM pg_largeobject_metadata)
+  UNION SELECT 'public', evtname, 'event trigger' FROM pg_event_trigger
+  WHERE ${isOwnObject('pg_event_trigger', 'pg_event_trigger.oid')}
   ORDER BY 3, 1, 2`
 
 /** Locks the selected tables, and reads their definitions. @throws OptionError, POSTGRES_FAILED */
 export async function readCatalog(snapshot: Snapshot, selection: Selection): Promise<Catalog> {
-  const tablesIn = (relations: readonly Relation[]): string[] =>
-    relations.filter(isTable).map(toFrom)
-  await snapshot.restart(tablesIn(selectRelations(await readRelations(snapshot), selection)))
+  const first = selectRelations(await readRelations(snapshot), selection)
+  await snapshot.restart(first.selected.filter(isTable).map(toLocked))
   const all = await readRelations(snapshot)
-  const selected = selectRelations(all, selection)
-  await snapshot.lock(tablesIn(selected))
+  const { selected, strayPartitions } = selectRelations(all, selection)
+  const tables = selected.filter(isTable)
+  await snapshot.lock(tables.map(toLocked))
+  await snapshot.requireReadable(new Map(tables.map((it) => [labelOf(it), toFrom(it)])))
 
-  const relations = new Map(all.map((it) => [it.oid, it]))
+  const relations = new Map([...all, ...selected].map((it) => [it.oid, it]))
   const roots = new Set(selected.map(({ oid }) => oid))
   const oids = all.filter(({ root }) => roots.has(root)).map(({ oid }) => oid)
   const group = <T extends Member>(members: readonly T[]): Map<number, T[]> => {
@@ -159,20 +148,77 @@ export async function readCatalog(snapshot: Snapshot, selection: Selection): Pro
     return groups
   }
   const types = await Types.read(snapshot)
-  type ColumnRow = Omit<Column, 'type'> & { type: number; typmod: number; sql: string }
-  const columns = await snapshot.query<ColumnRow>(COLUMNS, [oids])
-  const schemas = [...new Set(selected.map(({ schema }) => schema))]
+  const collations = await Collations.read(snapshot)
+  const source = { snapshot, relations, oids }
+  const constraints = await snapshot.query<Constraint>(CONSTRAINTS, [oids])
+  const [database] = await snapshot.query<Pick<Catalog, 'isUtf8' | 'hasLargeObjects'>>(DATABASE)
   return {
-    locale: (await snapshot.query<Locale>(LOCALE))[0]!,
+    ...database!,
+    collations,
     types,
     relations,
     selected,
-    columns: group(
-      columns.map((it) => ({ ...it, type: types.resolve(it.type, it.typmod, it.sql) })),
+    strayPartitions,
+    columns: group(await readColumns(source, types, collations)),
+    constraints: group(
+      constraints.map((it) => ({ ...it, isValid: it.isValid && !isMerged(source, it) })),
     ),
-    constraints: group(await snapshot.query<Constraint>(CONSTRAINTS, [oids])),
-    indexes: group(await snapshot.query<Index>(INDEXES, [oids])),
-    attachments: group(await snapshot.query<Attachment>(ATTACHMENTS, [oids])),
-    routines: await snapshot.query(ROUTINES, [schemas]),
+    indexes: group(await readIndexes(source)),
+    triggers: group(await snapshot.query<Trigger>(TRIGGERS, [oids])),
+    restrictions: group(await snapshot.query<Restriction>(RESTRICTIONS, [oids])),
+    routines: await snapshot.query(ROUTINES, [[...new Set(selected.map(({ schema }) => schema))]]),
   }
+}
+
+interface Source {
+  readonly snapshot: Snapshot
+  readonly relations: Catalog['relations']
+  /** The selected relations and their partitions. */
+  readonly oids: readonly number[]
+}
+
+function isMerged({ relations }: Source, { relation }: Member): boolean {
+  return relations.get(relation)!.heirs.merged.length > 0
+}
+
+async function readColumns(
+  source: Source,
+  types: Types,
+  collations: Collations,
+): Promise<Column[]> {
+  const { snapshot, relations, oids } = source
+  type Row = Omit<Column, 'type' | 'collation'> & {
+    type: number
+    typmod: number
+    sql: string
+    collation: string[] | null
+    isValid: boolean
+  }
+  const rows = await snapshot.query<Row>(COLUMNS, [oids])
+  const doubtful = rows.filter((it) => it.isNotNull && (!it.isValid || isMerged(source, it)))
+  const violated = await withNulls(snapshot, relations, doubtful)
+  const columns: Column[] = []
+  for (const row of rows) {
+    columns.push({
+      ...row,
+      type: types.resolve(row.type, row.typmod, row.sql),
+      collation: await collations.find(row.collation ?? ['default']),
+      isNotNull: row.isNotNull && !violated.has(row),
+      isViolated: violated.has(row),
+    })
+  }
+  return columns
+}
+
+async function readIndexes(source: Source): Promise<Index[]> {
+  const { snapshot, relations, oids } = source
+  const indexes: Index[] = []
+  for (const row of await snapshot.query<Index & Key>(INDEXES, [oids])) {
+    const isViolated =
+      row.isUnique &&
+      isMerged(source, row) &&
+      (await hasDuplicates(snapshot, relations.get(row.relation)!, row))
+    indexes.push({ ...row, ...(isViolated && { isUnique: false, isPrimary: false }), isViolated })
+  }
+  return indexes
 }

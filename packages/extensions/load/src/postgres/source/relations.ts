@@ -18,10 +18,28 @@ export interface Relation {
   readonly root: number
   /** The condition that the rows of a partition meet. */
   readonly bound: string | null
-  /** Whether other tables inherit from it, apart from partitions. */
-  readonly hasHeirs: boolean
+  readonly columnCount: number
+  /** The tables that inherit directly from it, apart from partitions. */
+  readonly children: readonly number[]
+  /** It is empty unless the relation is selected. */
+  readonly heirs: Heirs
   /** The query of a view. */
   readonly definition: string | null
+}
+
+/** What becomes of the tables that inherit from a table, directly or not. */
+export interface Heirs {
+  /** They are outside the selection, so their rows are imported as rows of the table. */
+  readonly merged: readonly number[]
+  /** They are selected, or merged into another heir that is. */
+  readonly apart: readonly number[]
+  readonly excluded: readonly number[]
+}
+
+/** An object that belongs to a relation. */
+export interface Member {
+  readonly relation: number
+  readonly name: string
 }
 
 export interface Selection {
@@ -39,29 +57,43 @@ export function isOwnObject(catalog: string, oid: string): string {
     WHERE classid = '${catalog}'::regclass AND objid = ${oid} AND deptype = 'e')`
 }
 
+export const columnNames = (relation: string, numbers: string): string => `
+  ARRAY(SELECT attname::text FROM unnest(${numbers}) WITH ORDINALITY AS k (number, position)
+    JOIN pg_attribute ON attrelid = ${relation} AND attnum = number ORDER BY position)`
+
+/** The tables of an extension hold data like any others, but its views are part of its code. */
 const RELATIONS = `
   SELECT c.oid, nspname AS schema, relname AS name,
     CASE relkind WHEN 'r' THEN 'table' WHEN 'p' THEN 'partitioned table' WHEN 'v' THEN 'view'
       WHEN 'm' THEN 'materialized view' WHEN 'f' THEN 'foreign table' ELSE 'sequence' END AS kind,
     CASE WHEN relispartition THEN pg_partition_root(c.oid)::oid ELSE c.oid END AS root,
     CASE WHEN relispartition THEN pg_get_partition_constraintdef(c.oid) END AS bound,
-    relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid) AS "hasHeirs",
+    (SELECT count(*)::int4 FROM pg_attribute
+      WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS "columnCount",
+    ARRAY(SELECT inhrelid FROM pg_inherits JOIN pg_class child ON child.oid = inhrelid
+      WHERE inhparent = c.oid AND NOT child.relispartition AND child.relpersistence <> 't'
+      ORDER BY child.relname) AS children,
     CASE relkind WHEN 'v' THEN pg_get_viewdef(c.oid) END AS definition
   FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
   WHERE relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND ${IS_USER_SCHEMA}
-    AND ${isOwnObject('pg_class', 'c.oid')}
+    AND (relkind <> 'v' OR ${isOwnObject('pg_class', 'c.oid')})
   ORDER BY nspname <> 'public', nspname, relname <> lower(relname), relname`
 
-export function readRelations(snapshot: Snapshot): Promise<Relation[]> {
-  return snapshot.query<Relation>(RELATIONS)
+export async function readRelations(snapshot: Snapshot): Promise<Relation[]> {
+  const rows = await snapshot.query<Omit<Relation, 'heirs'>>(RELATIONS)
+  return rows.map((row) => ({ ...row, heirs: { merged: [], apart: [], excluded: [] } }))
 }
 
 /**
- * Returns the selected relations, without partitions.
+ * Returns the selected relations, without partitions, and the partitions in the selected schemas
+ * whose table is in another schema.
  *
  * @throws OptionError if a name matches nothing
  */
-export function selectRelations(all: readonly Relation[], selection: Selection): Relation[] {
+export function selectRelations(
+  all: readonly Relation[],
+  selection: Selection,
+): { selected: Relation[]; strayPartitions: Relation[] } {
   const { schemas = [], tables = [], exclude = [] } = selection
   for (const schema of schemas) {
     if (!all.some((it) => it.schema === schema))
@@ -80,14 +112,34 @@ export function selectRelations(all: readonly Relation[], selection: Selection):
           : 'the source has no such table. Names are case-sensitive'
       throw new OptionError(option, `names '${name}', but ${problem}`)
     })
-  const [included, excluded] = [named('tables', tables), named('exclude', exclude)]
-  return all.filter(
+  const included = named('tables', tables)
+  const excluded = new Set(named('exclude', exclude).map(({ oid }) => oid))
+  const matching = all.filter(
     (it) =>
-      it.oid === it.root &&
       (schemas.length === 0 || schemas.includes(it.schema)) &&
       (tables.length === 0 || included.includes(it)) &&
-      !excluded.includes(it),
+      !excluded.has(it.root),
   )
+  const roots = matching.filter(({ oid, root }) => oid === root)
+  const imported = new Set(roots.filter(isTable).map(({ oid }) => oid))
+  const children = new Map(all.map((it) => [it.oid, it.children]))
+  const descendants = (oid: number, isWanted: (heir: number) => boolean): number[] =>
+    (children.get(oid) ?? []).filter(isWanted).flatMap((it) => [it, ...descendants(it, isWanted)])
+  const heirsOf = ({ oid }: Relation): Heirs => {
+    const every = new Set(descendants(oid, (it) => children.has(it)))
+    const near = new Set(descendants(oid, (it) => children.has(it) && !imported.has(it)))
+    return {
+      merged: [...near.difference(excluded)],
+      apart: [...every.difference(near).difference(excluded)],
+      excluded: [...every.intersection(excluded)],
+    }
+  }
+  return {
+    selected: roots.map((it) => (isTable(it) ? { ...it, heirs: heirsOf(it) } : it)),
+    strayPartitions: matching.filter(
+      ({ oid, root }) => oid !== root && !imported.has(root) && tables.length === 0,
+    ),
+  }
 }
 
 /** The names by which options can refer to a relation. */
@@ -104,7 +156,23 @@ export function isTable({ kind }: Relation): boolean {
   return kind === 'table' || kind === 'partitioned table'
 }
 
-/** The relation in a FROM clause. Tables that inherit from it are imported separately. */
-export function toFrom({ schema, name, kind }: Relation): string {
-  return `${kind === 'table' ? 'ONLY ' : ''}${quoteName(schema)}.${quoteName(name)}`
+export function toName({ schema, name }: Relation): string {
+  return `${quoteName(schema)}.${quoteName(name)}`
+}
+
+/** Names a table together with the tables that are read through it. */
+export function toLocked(table: Relation): string {
+  return `${table.kind === 'table' && table.heirs.merged.length === 0 ? 'ONLY ' : ''}${toName(table)}`
+}
+
+/**
+ * The rows that are imported as a relation, in a FROM clause. Heirs are read through their parent,
+ * as the application reads them, which needs no privileges on them, and lets TimescaleDB decompress.
+ */
+export function toFrom(relation: Relation, alias: string = quoteName(relation.name)): string {
+  const { merged, apart, excluded } = relation.heirs
+  if (merged.length === 0 || apart.length + excluded.length === 0)
+    return `${toLocked(relation)} ${alias}`
+  const others = [...apart, ...excluded].join()
+  return `(SELECT * FROM ${toName(relation)} WHERE tableoid <> ALL ('{${others}}')) ${alias}`
 }

@@ -1,9 +1,11 @@
 import { copyTo, type PostgresClient } from '@quorumlite/load/vendor/postgres'
 import { QuorumliteError } from '@quorumlite/wire'
-import { connect } from './connect.ts'
+import { connect } from '../connection/connect.ts'
 
 const SERVER_VERSION_MIN = 120_000
 const INSUFFICIENT_PRIVILEGE = '42501'
+const ACCESS_HINT =
+  'Connect to the primary as the owner of the tables, or as a role with pg_read_all_data and BYPASSRLS. Or leave the table out with --exclude.'
 
 /**
  * These override the settings of the server and the role. With `row_security` off, a query fails
@@ -37,7 +39,7 @@ export class Snapshot implements AsyncDisposable {
 
   /** @throws QuorumliteError INVALID_ARGUMENT, POSTGRES_FAILED */
   static async open(url: string, signal?: AbortSignal): Promise<Snapshot> {
-    const client = await connect(url, signal)
+    const client = await connect(url, process.env, signal)
     try {
       const { rows } = await client.query<{ version: string; zone: string }>(
         `SELECT pg_catalog.current_setting('server_version_num') AS version,
@@ -76,6 +78,30 @@ export class Snapshot implements AsyncDisposable {
   /** Takes the same lock as a SELECT, which blocks only changes of the schema. */
   async lock(tables: readonly string[]): Promise<void> {
     if (tables.length > 0) await this.query(`LOCK TABLE ${tables.join(', ')} IN ACCESS SHARE MODE`)
+  }
+
+  /**
+   * Checks that all rows of the tables can be read, without reading any.
+   *
+   * @param tables the FROM clause for each table's label
+   */
+  async requireReadable(tables: ReadonlyMap<string, string>): Promise<void> {
+    const probe = (clauses: Iterable<string>): Promise<Error | undefined> => {
+      const selects = [...clauses].map((it) => `SELECT * FROM ${it} LIMIT 0;`)
+      return this.#client.query(`SAVEPOINT s; ${selects.join(' ')} RELEASE s`).then(
+        () => undefined,
+        (error: Error) => this.query('ROLLBACK TO s').then(() => error),
+      )
+    }
+    const cause = await probe(tables.values())
+    if (!cause) return
+    const lines: string[] = []
+    for (const [label, clause] of tables) {
+      const error = await probe([clause])
+      if (error) lines.push(`\n  ${label}: ${error.message}`)
+    }
+    const message = `some tables cannot be read:${lines.join('') || ` ${cause.message}`}`
+    throw new QuorumliteError('POSTGRES_FAILED', message, { cause, hint: ACCESS_HINT })
   }
 
   async query<Row>(sql: string, parameters?: unknown[]): Promise<Row[]> {
@@ -129,8 +155,6 @@ function failed(cause: unknown): QuorumliteError {
   const { message, code } = cause as Error & { code?: string }
   return new QuorumliteError('POSTGRES_FAILED', `reading from PostgreSQL failed: ${message}`, {
     cause,
-    ...(code === INSUFFICIENT_PRIVILEGE && {
-      hint: 'Connect as the owner of the tables, or as a role with pg_read_all_data and BYPASSRLS. Or leave the table out with --exclude.',
-    }),
+    ...(code === INSUFFICIENT_PRIVILEGE && { hint: ACCESS_HINT }),
   })
 }

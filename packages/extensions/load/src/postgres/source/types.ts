@@ -12,6 +12,9 @@ export interface PgType {
   /** The values of an enum, in order. */
   readonly labels: readonly string[] | null
   readonly element: PgType | undefined
+  readonly isComposite?: boolean
+  /** Whether an element, field or bound has a domain with constraints. */
+  readonly hasConstrainedParts?: boolean
   /** From the outermost domain to the innermost. */
   readonly domains: readonly Domain[]
 }
@@ -20,7 +23,11 @@ export interface Domain {
   readonly oid: number
   readonly isNotNull: boolean
   readonly default: string | null
-  readonly checks: readonly { readonly name: string; readonly expression: string }[]
+  readonly checks: readonly {
+    readonly name: string
+    readonly expression: string
+    readonly isValid: boolean
+  }[]
 }
 
 interface TypeRow extends Domain {
@@ -32,6 +39,8 @@ interface TypeRow extends Domain {
   readonly element: number | null
   readonly array: number
   readonly labels: string[] | null
+  /** The types of its elements, fields or bounds. */
+  readonly parts: number[]
 }
 
 const TYPES = `
@@ -42,8 +51,11 @@ const TYPES = `
     CASE typtype WHEN 'e' THEN
       ARRAY(SELECT enumlabel::text FROM pg_enum WHERE enumtypid = t.oid ORDER BY enumsortorder)
     END AS labels,
-    (SELECT coalesce(json_agg(json_build_object('name', conname, 'expression', pg_get_expr(conbin, 0))
-       ORDER BY conname), '[]')
+    ARRAY(SELECT typelem WHERE typoutput = 'array_out'::regproc AND typelem <> 0
+      UNION SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0 AND NOT attisdropped
+      UNION SELECT rngsubtype FROM pg_range WHERE typtype = 'r' AND rngtypid = t.oid) AS parts,
+    (SELECT coalesce(json_agg(json_build_object('name', conname, 'expression', pg_get_expr(conbin, 0),
+       'isValid', convalidated) ORDER BY conname), '[]')
      FROM pg_constraint WHERE contypid = t.oid AND contype = 'c') AS checks
   FROM pg_type t JOIN pg_namespace n ON n.oid = typnamespace`
 
@@ -71,7 +83,26 @@ export class Types {
     const name = isKnown ? row.name : `${row.schema}.${row.name}`
     const element = row.element === null ? undefined : this.resolve(row.element, typmod, sql)
     const modifiers = decodeTypmod(name, typmod)
-    return { oid, name, sql, modifiers, labels: row.labels, element, domains: [] }
+    const isComposite = row.kind === 'c'
+    const hasConstrainedParts = row.parts.some((it) => this.#isConstrained(it))
+    const { labels } = row
+    return {
+      oid,
+      name,
+      sql,
+      modifiers,
+      labels,
+      element,
+      isComposite,
+      hasConstrainedParts,
+      domains: [],
+    }
+  }
+
+  #isConstrained(oid: number): boolean {
+    const { kind, base, isNotNull, checks, parts } = this.#byOid.get(oid)!
+    if (kind !== 'd') return parts.some((it) => this.#isConstrained(it))
+    return isNotNull || checks.length > 0 || this.#isConstrained(base)
   }
 
   /** Looks up a type that an expression names. */

@@ -5,6 +5,7 @@ import type { PgType } from '../source/types.ts'
 import { defaultStorage } from '../storage/choose-storage.ts'
 import { fixed } from '../storage/numbers.ts'
 import { isInstant, isNumber, type Storage } from '../storage/storage.ts'
+import { changeCase } from './collation.ts'
 import { convertConstant, shorten } from './constants.ts'
 import { bare, inOrder, type Scope, storageOf, type Term, unsupported } from './term.ts'
 
@@ -151,14 +152,10 @@ export function comparable(term: Term, need: 'equality' | 'order', scope: Scope)
   const isOrdered = compares === 'order' || (compares === 'locale' && scope.usage === 'view')
   if (need === 'order' ? !isOrdered : compares === 'none')
     unsupported(`${need === 'order' ? 'ordering' : 'comparing'} values of type ${type.name}`)
-  if (storage.format === 'citext') return changeCase('lower', sql, scope)
+  if (storage.format === 'citext') return changeCase('lower', sql, scope.catalog.collations.default)
   // A column has its own collation, which also applies to a literal that it is compared with.
   const isSimple = /^('(?:[^']|'')*'|NULL|("(?:[^"]|"")*"\.?)+)$/.test(sql)
   return collation === undefined || isSimple ? sql : `(${sql} COLLATE ${collation})`
-}
-
-export function changeCase(to: 'lower' | 'upper', sql: string, { catalog }: Scope): string {
-  return `${catalog.locale.hasAsciiCase ? '' : 'unicode_'}${to}(${bare(sql)})`
 }
 
 /** Returns the SQL of a term as a string. */

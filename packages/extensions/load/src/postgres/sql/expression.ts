@@ -6,6 +6,7 @@ import type { A_Expr, CaseExpr, FuncCall, Node, SelectStmt, SubLink } from 'libp
 import { defaultStorage } from '../storage/choose-storage.ts'
 import { isNumber } from '../storage/storage.ts'
 import { atClock, cast, comparable, unify, warnOfTimeZone } from './casts.ts'
+import { collate, withDerivedCollation } from './collation.ts'
 import { resolveType, translateLiteral } from './constants.ts'
 import { applyAggregate, applyFunction } from './functions.ts'
 import { applyOperator } from './operators.ts'
@@ -23,9 +24,21 @@ import {
 /** The flag of a window whose frame is not the default one. */
 const FRAMEOPTION_NONDEFAULT = 1
 
+/** A null test on a composite value applies to all of its fields. In text, a null field is empty. */
+const FIELD = String.raw`(?:"(?:[^"\\]|\\.)*"|[^,"\\]|\\.)+`
+const NON_NULL_FIELDS = String.raw`(?s)^\(${FIELD}(?:,${FIELD})*\)$`
+const NULL_FIELDS = String.raw`^\(,*\)$`
+
 /** @throws Untranslatable */
 export async function translate(node: Node | undefined, scope: Scope): Promise<Term> {
   if (!node) return unsupported('an incomplete expression')
+  const inner = { ...scope, operands: [] }
+  const term = withDerivedCollation(await translateNode(node, inner), node, inner)
+  scope.operands?.push(term)
+  return term
+}
+
+async function translateNode(node: Node, scope: Scope): Promise<Term> {
   const all = (nodes: readonly Node[] | undefined): Promise<Term[]> =>
     inOrder(nodes, (it) => translate(it, scope))
   if ('ColumnRef' in node) return scope.column(stringsOf(node.ColumnRef.fields))
@@ -50,8 +63,11 @@ export async function translate(node: Node | undefined, scope: Scope): Promise<T
     )
   }
   if ('NullTest' in node) {
-    const { sql } = await translate(node.NullTest.arg, scope)
-    return condition(scope, `${sql} ${node.NullTest.nulltesttype!.replaceAll('_', ' ')}`)
+    const { sql, storage } = await translate(node.NullTest.arg, scope)
+    const test = node.NullTest.nulltesttype!.replaceAll('_', ' ')
+    if (!storage.type.isComposite || storage.type.element) return condition(scope, `${sql} ${test}`)
+    const fields = `${sql} REGEXP ${quoteText(test === 'IS NULL' ? NULL_FIELDS : NON_NULL_FIELDS)}`
+    return condition(scope, `coalesce(${fields}, ${Number(test === 'IS NULL')})`)
   }
   if ('BooleanTest' in node) {
     // In SQLite, TRUE and FALSE would refer to columns with those names.
@@ -71,7 +87,8 @@ export async function translate(node: Node | undefined, scope: Scope): Promise<T
   }
   if ('CollateClause' in node) {
     const term = await translate(node.CollateClause.arg, scope)
-    return collate(term, stringsOf(node.CollateClause.collname).at(-1)!, scope)
+    const names = stringsOf(node.CollateClause.collname)
+    return collate(term, await scope.catalog.collations.find(names), true)
   }
   if ('A_ArrayExpr' in node) {
     const elements = await all(node.A_ArrayExpr.elements)
@@ -98,23 +115,6 @@ export function truthOf({ sql, storage }: Term): string {
   return storage.format === 'boolean' || sql === 'NULL'
     ? sql
     : unsupported('a boolean that is stored as text')
-}
-
-/** Applies a collation of PostgreSQL, which changes only what SQLite's comparisons are good for. */
-export function collate(
-  term: Term,
-  collation: string | null,
-  { catalog: { locale } }: Pick<Scope, 'catalog'>,
-): Term {
-  const { storage } = term
-  if (!/^(text|padded|citext)$/.test(storage.format)) return term
-  const isBinary =
-    collation === null
-      ? locale.hasBinaryOrder
-      : /^(C|POSIX|ucs_basic|C\.utf-?8|pg_c_utf8)$/i.test(collation)
-  const isLoose = collation !== null && locale.looseCollations.includes(collation)
-  const compares = isLoose ? 'none' : isBinary && locale.isUtf8 ? 'order' : 'locale'
-  return { ...term, storage: { ...storage, compares } }
 }
 
 /** Translates the terms of ORDER BY. In PostgreSQL, NULL is the largest value. */

@@ -2,7 +2,8 @@
 
 import { fixed } from '../storage/numbers.ts'
 import { isNumber } from '../storage/storage.ts'
-import { asText, atClock, changeCase, comparable } from './casts.ts'
+import { asText, atClock, comparable } from './casts.ts'
+import { changeCase, collationOf } from './collation.ts'
 import { textOf } from './constants.ts'
 import { bare, inOrder, type Scope, storageOf, type Term, unsupported } from './term.ts'
 
@@ -75,8 +76,8 @@ const epoch: Translation = ([field, time], scope) =>
   typed(scope, 'float8', `unixepoch(${time!.clock}, 'subsec')`)
 
 const FUNCTIONS: Readonly<Record<string, Translation>> = {
-  lower: ofTexts('text', ([text], scope) => changeCase('lower', text!, scope)),
-  upper: ofTexts('text', ([text], scope) => changeCase('upper', text!, scope)),
+  lower: ofTexts('text', ([text], scope) => changeCase('lower', text!, collationOf(scope))),
+  upper: ofTexts('text', ([text], scope) => changeCase('upper', text!, collationOf(scope))),
   length,
   char_length: length,
   character_length: length,

@@ -1,7 +1,8 @@
 import { quoteText } from '@quorumlite/wire'
 import { fixed } from '../storage/numbers.ts'
 import { isNumber } from '../storage/storage.ts'
-import { asText, atClock, changeCase, comparable, unify } from './casts.ts'
+import { asText, atClock, comparable, unify } from './casts.ts'
+import { changeCase, collationOf } from './collation.ts'
 import { textOf } from './constants.ts'
 import { likeToGlob, translateRegexp } from './patterns.ts'
 import { bare, condition, type Scope, storageOf, type Term, unsupported } from './term.ts'
@@ -72,12 +73,17 @@ function match(operator: string, text: Term, pattern: string, scope: Scope): Ter
     const padded = `(${text.sql} || substr(format('%${length}s', ''), length(${text.sql}) + 1))`
     return match(operator, { sql: padded, storage: storageOf(scope, 'text') }, pattern, scope)
   }
+  const collation = collationOf(scope)
   if (operator.includes('~~')) {
     const operands = [text.sql, quoteText(likeToGlob(pattern))]
-    const folded = operands.map((sql) => (ignoresCase ? changeCase('lower', sql, scope) : sql))
+    const folded = operands.map((sql) => (ignoresCase ? changeCase('lower', sql, collation) : sql))
     return condition(scope, folded.join(` ${not}GLOB `))
   }
-  const regexp = translateRegexp(pattern, scope.catalog.locale.hasAsciiCase)
+  // SQLite's (?i) ignores the case of all letters, without the Turkish exceptions.
+  const otherCase = { ascii: /\P{ASCII}/u, turkish: /^/ }[collation.letterCase as string]
+  if (ignoresCase && otherCase?.test(pattern))
+    unsupported(`ignoring the case of this pattern under the collation ${collation.name}`)
+  const regexp = translateRegexp(pattern, collation.letterCase === 'ascii')
   return condition(
     scope,
     `${text.sql} ${not}REGEXP ${quoteText((ignoresCase ? '(?i)' : '') + regexp)}`,

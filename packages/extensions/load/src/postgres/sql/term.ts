@@ -30,6 +30,8 @@ export interface Scope {
   /** Only a view may approximate decimals and the order of text, as a query would. */
   readonly usage: 'default' | 'check' | 'stored' | 'view'
   readonly column: (names: readonly string[]) => Term
+  /** The operands of the current operation that have been translated so far. */
+  readonly operands?: Term[]
   readonly subquery?: (select: SelectStmt) => Promise<Query>
   /** Reports that the translation behaves differently. */
   readonly warn: (difference: string) => void

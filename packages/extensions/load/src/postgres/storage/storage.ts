@@ -1,6 +1,7 @@
 // How the values of a PostgreSQL type are stored. docs/reference/postgres.md lists the choices.
 
 import type { SqlValue } from '@quorumlite/wire'
+import type { Collation } from '../source/collations.ts'
 import type { PgType } from '../source/types.ts'
 
 /** Builds an expression around the expression `x`. */
@@ -11,6 +12,8 @@ export interface Storage {
   /** The type of the column in a STRICT table. ANY holds a REAL, or the text `NaN`. */
   readonly declared: 'INTEGER' | 'REAL' | 'TEXT' | 'BLOB' | 'ANY'
   readonly collation?: 'NOCASE' | 'RTRIM' | 'decimal'
+  /** The collation of text in PostgreSQL, and whether a COLLATE clause in an expression chose it. */
+  readonly sourceCollation?: { readonly collation: Collation; readonly isExplicit: boolean }
   /** Values can be compared with each other if they have the same format. */
   readonly format: string
   /**

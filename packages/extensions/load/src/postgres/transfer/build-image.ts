@@ -50,6 +50,7 @@ export async function buildImage(
         onRows('verifying', table.name, rows),
       )
       for (const { id, sql } of table.indexes) define(id, () => connection.exec(sql))
+      for (const sql of table.triggers) connection.exec(sql)
       compare(table, await expected, actual)
       rowCounts.push(actual.rows)
     }
