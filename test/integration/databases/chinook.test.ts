@@ -27,7 +27,7 @@ const QUERIES = [
    select level, count(*) from boss group by level`,
   `select g.Name, printf('%.3f', avg(t.UnitPrice)) from Genre g join Track t using (GenreId) group by g.GenreId order by g.GenreId`,
   `select CustomerId, group_concat(InvoiceId, '|') from (select * from Invoice order by InvoiceId) group by CustomerId order by 1 limit 10`,
-  `select name from sqlite_schema where type in ('table', 'index') order by name`,
+  `select name from sqlite_schema where type in ('table', 'index') and name <> 'sqlite_stat1' order by name`,
 ]
 
 describe.skipIf(!ready)(`Chinook${why}`, () => {
