@@ -159,6 +159,7 @@ describe('an interval without an archiver', () => {
     if (what !== 'nothing')
       await cluster.run(client.createDatabase('x').then(() => client.dropDatabase('x')))
     await cluster.run(client.execute('select 1'))
+    await cluster.run(cluster.node(0).server.replica.checkpoint())
     await cluster.stopNode(0)
     await cluster.startNode(0)
     const next = await world.follow()

@@ -2,6 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Checkpointer } from '../../../packages/core/node/src/replica/checkpoint/checkpointer.ts'
+import { CompressionPolicy } from '../../../packages/extensions/archive/src/write/compression-policy.ts'
 import { ArchivedCluster } from './archived-cluster.ts'
 import { SMALL_LIMITS } from './workload.ts'
 
@@ -38,4 +39,37 @@ test('a stream of all databases may take any time for a draft, as long as it mak
   await world.wait(3 * limits.commitHistoryMs)
   const { log } = cluster.node(0).server.replica.history
   expect(log.lastIndex() - log.firstIndex()).toBeLessThan(10)
+})
+
+test.each([
+  { lagMs: 500, uploadMs: 1, compresses: true },
+  { lagMs: 5_000, uploadMs: 100, compresses: true },
+  { lagMs: 5_000, uploadMs: 1, compresses: false },
+])('compression is skipped only if that reduces a lag: %o', ({ lagMs, uploadMs, compresses }) => {
+  let nowMs = 0
+  const policy = new CompressionPolicy({ nowMs: () => nowMs } as never, { kind: 's3' }, () => lagMs)
+  const choices: boolean[] = []
+  const encode = (choice: boolean): Buffer => {
+    choices.push(choice)
+    nowMs += 10
+    return Buffer.alloc(0)
+  }
+  for (let i = 0; i < 2; i++) policy.apply(1 << 20, encode)
+  policy.onUploaded(1 << 20, uploadMs)
+  policy.apply(1 << 20, encode)
+  expect(choices).toEqual([true, true, compresses])
+})
+
+test('a segment with compressed and uncompressed pieces is restored', async () => {
+  const world = await ArchivedCluster.start()
+  let count = 0
+  const policy = vi.spyOn(CompressionPolicy.prototype, 'apply')
+  policy.mockImplementation((_, encode) => encode(count++ % 2 === 0))
+  onTestFinished(() => policy.mockRestore())
+  const archiver = await world.follow({ ltxEveryMs: 600_000 })
+  const sql = "insert into t (v) values (printf('%.*c', 1000000, 'x'))"
+  const { position: at, sha256 } = await world.write('main', sql)
+  await archiver.stop()
+  expect(archiver.status.bytesWritten).toBeGreaterThan(400_000)
+  expect(await world.restore(await world.open(), 'main', { at })).toMatchObject({ sha256 })
 })

@@ -86,6 +86,7 @@ async function writeHistory(keys: string | undefined): Promise<History> {
     if (second === 12) {
       await archiver.stop()
       await world.write('main')
+      await cluster.run(cluster.node(0).server.replica.checkpoint())
       await cluster.stopNode(0)
       await cluster.startNode(0)
       archiver = await world.follow(settings)

@@ -111,23 +111,23 @@ const CHANGES_MAX = 1 << 17
 
 /**
  * Encodes the changes as a segment. It awaits `pause` between pieces of the work, so that the event
- * loop can run.
+ * loop can run. `choose` decides for each piece whether it is compressed.
  */
 export async function encodeSegment(
   key: string,
   range: SegmentRange,
   changes: readonly CommitEvent[],
   pause: () => Promise<void>,
+  choose: (bytes: number, encode: (compresses: boolean) => Buffer) => Buffer = (_, encode) =>
+    encode(true),
 ): Promise<{ readonly bytes: Buffer; readonly contents: Contents }> {
   const body: Buffer[] = []
   const sections: number[] = []
   let work = 0
   for (const [id, records] of recordsByDatabase(changes)) {
-    const plain = Buffer.concat(records)
     let [length, crc] = [0, 0]
-    for (let at = 0; at < plain.length; at += MEMBER_BYTES) {
-      const piece = plain.subarray(at, at + MEMBER_BYTES)
-      const member = compress(piece)
+    for (const piece of piecesOf(records)) {
+      const member = choose(piece.length, (compresses) => toMember(piece, compresses))
       body.push(member)
       length += member.length
       crc = crc32(member, crc)
@@ -295,14 +295,29 @@ function timesOf(after: Moment, changes: readonly CommitEvent[]): number[] {
   return times
 }
 
+/** Joins and splits the records into pieces of `MEMBER_BYTES`, without a copy of them all. */
+function* piecesOf(records: readonly Uint8Array[]): Generator<Uint8Array> {
+  let [parts, room]: [Uint8Array[], number] = [[], MEMBER_BYTES]
+  for (let rest of records) {
+    while (rest.length >= room) {
+      yield Buffer.concat([...parts, rest.subarray(0, room)])
+      rest = rest.subarray(room)
+      ;[parts, room] = [[], MEMBER_BYTES]
+    }
+    parts.push(rest)
+    room -= rest.length
+  }
+  if (room < MEMBER_BYTES) yield Buffer.concat(parts)
+}
+
 /**
- * Compresses with gzip. Short sections use smaller tables, because setting up zlib's default ones
+ * Encodes a gzip member. Short sections use smaller tables, because setting up zlib's default ones
  * would take longer than the compression.
  */
-function compress(bytes: Uint8Array): Buffer {
+function toMember(bytes: Uint8Array, compresses: boolean): Buffer {
   const isShort = bytes.length <= 4096
   const sizes = isShort ? { windowBits: 12, memLevel: 5 } : {}
-  return gzipSync(bytes, { level: 1, chunkSize: bytes.length + 256, ...sizes })
+  return gzipSync(bytes, { level: compresses ? 1 : 0, chunkSize: bytes.length + 256, ...sizes })
 }
 
 function uncompress(key: string, bytes: Uint8Array): Buffer {

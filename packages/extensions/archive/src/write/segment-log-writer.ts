@@ -14,6 +14,7 @@ import {
   type Contents,
 } from '../objects/segment.ts'
 import { collect, mapAhead } from '../waiting.ts'
+import { CompressionPolicy } from './compression-policy.ts'
 import { HistoryDiverged, type HistoryPoint } from './history-divergence.ts'
 import { findResumePoint } from './resume-point.ts'
 import {
@@ -57,6 +58,7 @@ const STALE_LAG_MS = 60_000
  */
 export class LogWriter {
   readonly #context: TimelineContext
+  readonly #compression: CompressionPolicy
   #end: Moment = { index: 0, timeMs: 0 }
   /**
    * The position up to which commits have been received. `#pending` has all changes from `#end` up
@@ -82,6 +84,7 @@ export class LogWriter {
   constructor(context: TimelineContext) {
     this.#context = context
     this.#heardMs = context.clock.nowMs()
+    this.#compression = new CompressionPolicy(context.clock, context.layout.store, () => this.lagMs)
   }
 
   /** The end of the chain in the store. */
@@ -285,8 +288,16 @@ export class LogWriter {
     const after = this.#end
     const key = layout.segment(after.index)
     const range = { after, through, isGap, termStart }
-    const { bytes, contents } = await encodeSegment(key, range, events, () => nextTurn(clock))
+    const { bytes, contents } = await encodeSegment(
+      key,
+      range,
+      events,
+      () => nextTurn(clock),
+      (size, encode) => this.#compression.apply(size, encode),
+    )
+    const startMs = clock.nowMs()
     const isNew = await createObject(this.#context, key, bytes)
+    this.#compression.onUploaded(bytes.length, clock.nowMs() - startMs)
     if (isNew) this.#advance(contents)
     else await this.#catchUp([after.index])
     if (!isNew) await this.#catchUp(await collect(layout.listSegments(this.#end.index)))
