@@ -281,6 +281,29 @@ export function lossCases(servers: Servers): void {
     expect(tables.map((it) => `${it.name} ${it.rows}`)).toEqual(['base 0', 'doc 1'])
   })
 
+  test('a check that fails on the first of many stored rows is reported', async () => {
+    const { tables, objects } = await servers.load(
+      `create table t (a float4 constraint rounded check (a > 0.1), b text);
+       insert into t select 0.1, repeat('x', 1000) from generate_series(1, 5000)`,
+      { allowLostConstraints: true },
+    )
+    expect([tables[0]!.rows, objects('lost-constraint')]).toEqual([
+      5000,
+      ['constraint rounded on t'],
+    ])
+  })
+
+  test('an infinite interval is a lossy cast', async ({ skip }) => {
+    const version = Number(servers.postgres.psql('postgres', 'show server_version_num'))
+    skip(version < 170_000, 'intervals can be infinite since PostgreSQL 17')
+    const { rows, objects } = await servers.load(
+      "create table t (a interval); insert into t values ('infinity'), ('-infinity'), ('1s'), (null)",
+      { casts: { interval: 'milliseconds' }, allowLossyCasts: true },
+    )
+    expect(objects('lossy-cast')).toEqual(['t.a'])
+    expect(await rows('select a from t')).toEqual([[8.64e15], [-8.64e15], [1000], [null]])
+  })
+
   test('guarded identity columns and timestamp triggers work in concurrent transactions', async () => {
     const { db, rows } = await servers.load(
       `create table t (id int generated always as identity primary key, a int, at timestamptz);

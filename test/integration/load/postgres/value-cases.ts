@@ -226,8 +226,12 @@ export function valueCases(servers: Servers): void {
     // oxlint-disable-next-line typescript/unbound-method
     const { copy } = Snapshot.prototype
     for (const [from, to, message] of corruptions) {
-      vi.spyOn(Snapshot.prototype, 'copy').mockImplementation(function (this: Snapshot, select) {
-        return copy.call(this, select.replace(from, to))
+      vi.spyOn(Snapshot.prototype, 'copy').mockImplementation(function (
+        this: Snapshot,
+        select,
+        reader,
+      ) {
+        return copy.call(this, select.replace(from, to), reader)
       })
       await expect(loadFromPostgres(servers.client, name, url), to).rejects.toMatchObject({
         code: 'VERIFICATION_FAILED',

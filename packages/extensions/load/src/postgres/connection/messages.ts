@@ -1,4 +1,4 @@
-// The messages with which a session starts: https://www.postgresql.org/docs/18/protocol-message-formats.html
+// The messages of PostgreSQL's protocol: https://www.postgresql.org/docs/18/protocol-message-formats.html
 
 import type { Socket } from 'node:net'
 
@@ -31,14 +31,25 @@ export function send(socket: Socket, type: string, ...parts: readonly (Buffer | 
   socket.write(Buffer.concat([Buffer.from(type), int32(4 + body.length), body]))
 }
 
+/** Appends to the bytes that have been received already. */
+export async function receiveAtLeast(
+  socket: Socket,
+  length: number,
+  received: Buffer,
+): Promise<Buffer> {
+  const chunks = [received]
+  for (let bytes = received.length; bytes < length;) {
+    const chunk = socket.read() as Buffer | null
+    if (chunk) chunks.push(chunk)
+    else await nextEvent(socket, 'readable')
+    bytes += chunk?.length ?? 0
+  }
+  return Buffer.concat(chunks)
+}
+
 /** Leaves any further bytes in the socket. */
 export async function receive(socket: Socket, length: number): Promise<Buffer> {
-  let data = Buffer.alloc(0)
-  while (data.length < length) {
-    const chunk = socket.read() as Buffer | null
-    if (chunk) data = Buffer.concat([data, chunk])
-    else await nextEvent(socket, 'readable')
-  }
+  const data = await receiveAtLeast(socket, length, Buffer.alloc(0))
   if (data.length > length) socket.unshift(data.subarray(length))
   return data.subarray(0, length)
 }

@@ -1,6 +1,7 @@
-import { copyTo, type PostgresClient } from '@quorumlite/load/vendor/postgres'
+import type { PostgresClient } from '@quorumlite/load/vendor/postgres'
 import { QuorumliteError } from '@quorumlite/wire'
 import { connect } from '../connection/connect.ts'
+import { copyOut, type RowReader } from '../connection/copy-out.ts'
 
 const SERVER_VERSION_MIN = 120_000
 const INSUFFICIENT_PRIVILEGE = '42501'
@@ -124,16 +125,9 @@ export class Snapshot implements AsyncDisposable {
     }
   }
 
-  /** Streams the result of a query in the binary format of COPY. */
-  async *copy(select: string): AsyncIterable<Buffer> {
-    const stream = this.#client.query(copyTo(`COPY (${select}) TO STDOUT (FORMAT binary)`))
-    // If the caller stops early, the stream gets an error when the connection is closed.
-    stream.on('error', () => {})
-    try {
-      yield* stream as AsyncIterable<Buffer>
-    } catch (error) {
-      throw failed(error)
-    }
+  /** Streams the result of a query. After an error, the snapshot can only be disposed of. */
+  copy(select: string, reader: RowReader): Promise<void> {
+    return copyOut(this.#client, select, reader, failed)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -2,6 +2,7 @@
 
 import type { PgType } from '../source/types.ts'
 import { bitsOf, type Storage, type Template } from './storage.ts'
+import { usualIsoParser } from './usual-iso-parser.ts'
 
 /** PostgreSQL counts from the year 2000, and uses the extreme integers for the infinities. */
 const DAYS_BEFORE_2000 = 10_957
@@ -43,6 +44,7 @@ export function isoText(type: PgType): Storage {
       form: 'integer',
       original: (x) => bitsOf(`${type.name}_send(${x})`, isDate ? 32 : 64),
       restore: (stored) => parseIso(String(stored), digits, zone),
+      restoreQuickly: usualIsoParser(digits, zone),
     },
     fromClock: (clock) =>
       isDate ? `date(${clock})` : `strftime('%Y-%m-%dT%H:%M:${seconds}${zone}', ${clock})`,
@@ -126,17 +128,22 @@ export function castToMilliseconds(type: PgType): Storage {
   const months: Template = (x) => `(${part('year', x)} * 12 + ${part('month', x)})`
   const minutes: Template = (x) =>
     `(((${months(x)} * 30 + ${part('day', x)}) * 24 + ${part('hour', x)}) * 60 + ${part('minute', x)})`
+  const unlessInfinite = (x: string, length: string): string =>
+    `CASE WHEN isfinite(${x}) THEN ${length} WHEN ${x} > '0' THEN ${DATE_MS_MAX} WHEN ${x} < '0' THEN -${DATE_MS_MAX} END`
   return {
     type,
     declared: 'INTEGER',
     format: 'milliseconds',
     compares: 'order',
     // The epoch of an interval counts 365.25 days for a year.
-    convert: (x) => `floor((${part('epoch', x)} - ${part('year', x)} * 453600) * 1000)::int8`,
+    convert: (x) =>
+      unlessInfinite(x, `floor((${part('epoch', x)} - ${part('year', x)} * 453600) * 1000)::int8`),
     proof: {
       form: 'integer',
-      original: (x) => `(${minutes(x)} * 60000 + floor(${part('milliseconds', x)}))::int8`,
+      original: (x) =>
+        unlessInfinite(x, `(${minutes(x)} * 60000 + floor(${part('milliseconds', x)}))::int8`),
     },
-    loses: (x) => `${months(x)} <> 0 OR ${part('microseconds', x)} % 1000 <> 0`,
+    loses: (x) =>
+      `NOT isfinite(${x}) OR ${months(x)} <> 0 OR ${part('microseconds', x)} % 1000 <> 0`,
   }
 }

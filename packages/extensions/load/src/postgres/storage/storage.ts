@@ -50,6 +50,8 @@ export interface Proof {
   readonly original: Template
   /** It is absent if the stored value is itself the canonical form. */
   readonly restore?: (stored: NonNullable<SqlValue>) => bigint | string
+  /** Computes the same from the bytes of a stored text. A result that is no safe integer is ignored. */
+  readonly restoreQuickly?: (bytes: Uint8Array, at: number, length: number) => number
 }
 
 /** Returns the 64 or 32 bits of a value's binary representation as an int8. */

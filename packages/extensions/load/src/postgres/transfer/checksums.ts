@@ -1,5 +1,6 @@
 // The checksum of a column is the sum of the hashes of its values, in the canonical form of their
 // `Proof`. Each hash is seeded with the row's primary key, so a value in the wrong row changes it.
+// The hash of a key column is seeded with the key columns before it.
 
 import { hash as digest } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -37,18 +38,25 @@ export async function checksumsOfSource(
       form === 'bytes' ? `md5(${value})` : isUtf8 ? value : `md5(convert_to(${value}, 'UTF8'))`
     return `hashtextextended(${text} COLLATE "C", ${seed})`
   }
-  const seed = table.primaryKey.reduce(
-    (previous, { source, storage }) => hash(storage.proof, quoteName(source.name), previous),
-    '0::int8',
-  )
-  const columns = table.columns.map(({ source }, i) => `${quoteName(source.name)} AS c${i}`)
-  const sums = table.columns.map(
-    ({ storage }, i) => `coalesce(sum(${hash(storage.proof, `c${i}`, 'seed')}), 0)`,
-  )
+  const seeds = ['0::int8']
+  for (const { source, storage } of table.primaryKey)
+    seeds.push(hash(storage.proof, quoteName(source.name), seeds.at(-1)!))
+  const columns = table.columns.map((column, i) => {
+    const key = table.primaryKey.indexOf(column)
+    if (key < 0)
+      return {
+        inner: `${quoteName(column.source.name)} AS c${i}`,
+        outer: hash(column.storage.proof, `c${i}`, 'seed'),
+      }
+    const isLast = key === table.primaryKey.length - 1
+    return isLast ? { outer: 'seed' } : { inner: `${seeds[key + 1]} AS c${i}`, outer: `c${i}` }
+  })
+  const inner = [`${seeds.at(-1)} AS seed`, ...columns.flatMap((it) => it.inner ?? [])]
+  const sums = columns.map(({ outer }) => `coalesce(sum(${outer}), 0)`)
   // OFFSET keeps the planner from computing the seed again for each column.
   const [row] = await snapshot.query<{ rows: string; sums: string[] }>(
     `SELECT count(*) AS rows, ARRAY[${sums.join(', ')}]::text[] AS sums
-     FROM (SELECT ${seed} AS seed, ${columns.join(', ')} FROM ${toFrom(table.source)} OFFSET 0) t`,
+     FROM (SELECT ${inner.join(', ')} FROM ${toFrom(table.source)} OFFSET 0) t`,
   )
   return { rows: Number(row!.rows), sums: row!.sums.map((it) => BigInt.asUintN(64, BigInt(it))) }
 }
@@ -60,7 +68,7 @@ export async function checksumsOfTarget(
   isUtf8: boolean,
   onProgress: (rows: number) => void,
 ): Promise<Checksums> {
-  const read = [...table.primaryKey, ...table.columns]
+  const read = [...new Set([...table.primaryKey, ...table.columns])]
   const proofs = read.map(({ storage }) => storage.proof)
   const statement = connection.cached(
     `SELECT ${read.map(({ name }) => quoteName(name)).join()} FROM ${quoteName(table.name)}`,
@@ -80,7 +88,7 @@ export async function checksumsOfTarget(
         sums[i]! + (BigInt(halves[2 * i]!) << 32n) + BigInt(halves[2 * i + 1]!),
       )
     rows += rowCount
-    if (done) return { rows, sums }
+    if (done) return { rows, sums: table.columns.map((it) => sums[read.indexOf(it)]!) }
     onProgress(rows)
     await nextTurn()
   }
@@ -93,7 +101,7 @@ function sumCells(
   proofs: readonly Proof[],
   keyLength: number,
 ): Float64Array {
-  const halves = new Float64Array(2 * (proofs.length - keyLength))
+  const halves = new Float64Array(2 * proofs.length)
   const { hash } = hasher
   for (let row = 0; row < rowCount; row++) {
     let seedHigh = 0
@@ -103,10 +111,9 @@ function sumCells(
       if (i < keyLength) {
         seedHigh = hash.high
         seedLow = hash.low
-      } else {
-        halves[2 * (i - keyLength)]! += hash.high
-        halves[2 * (i - keyLength) + 1]! += hash.low >>> 0
       }
+      halves[2 * i]! += hash.high
+      halves[2 * i + 1]! += hash.low >>> 0
     }
   }
   return halves
@@ -129,7 +136,7 @@ class CellHasher {
     this.#isUtf8 = isUtf8
   }
 
-  next({ restore }: Proof, seedHigh: number, seedLow: number): void {
+  next({ restore, restoreQuickly }: Proof, seedHigh: number, seedLow: number): void {
     const { hash } = this
     const view = this.#view
     const at = this.#at + 4
@@ -142,7 +149,11 @@ class CellHasher {
           ? 8
           : tag >>> 3
     this.#at = at + ((length + 3) & ~3)
-    if (type === CellType.null) hash.high = hash.low = 0
+    const number =
+      restoreQuickly && type === CellType.text ? restoreQuickly(this.#bytes, at, length) : NaN
+    if (Number.isSafeInteger(number))
+      hash.compute(view, 0, 0, Math.floor(number / 2 ** 32) ^ seedHigh, number ^ seedLow)
+    else if (type === CellType.null) hash.high = hash.low = 0
     else if (restore) this.#hashValue(restore(this.#decode(type, at, length)), seedHigh, seedLow)
     else if (type === CellType.int32 || type === CellType.int64) {
       const low = view.getInt32(at, true)

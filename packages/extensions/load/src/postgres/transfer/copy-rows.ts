@@ -2,8 +2,7 @@
 // sends it in the binary format of COPY, so its bytes go into SQLite's parameters without being
 // decoded: https://www.postgresql.org/docs/current/sql-copy.html#SQL-COPY-FILE-FORMATS
 
-import { setImmediate as nextTurn } from 'node:timers/promises'
-import type { Connection } from '@quorumlite/sqlite'
+import { type Connection, SqliteError } from '@quorumlite/sqlite'
 import {
   CellType,
   describeBytes,
@@ -18,11 +17,10 @@ import { columnLabel, type TargetColumn } from '../plan/planning.ts'
 import { toFrom } from '../source/relations.ts'
 import type { Snapshot } from '../source/snapshot.ts'
 
-const HEADER_BYTES = 19
 const BATCH_ROWS = 128
 const BATCH_BYTES = 1024 * 1024
 /** Up to this length, a loop is faster than Buffer.copy. */
-const SHORT_BYTES = 40
+const SHORT_BYTES = 160
 const NAN_TEXT = Buffer.from('NaN\0').readUInt32LE()
 
 const CELL_TYPES = {
@@ -43,27 +41,22 @@ export async function copyRows(
   const columns = table.columns.filter((it) => !table.generated.has(it))
   const values = columns.map(({ source, storage }) => storage.convert(quoteName(source.name)))
   const inserter = new RowInserter(connection, table, columns)
-  let pending: Buffer[] = []
-  let pendingBytes = 0
-  let offset = HEADER_BYTES
-  let neededBytes = 0
-  for await (const chunk of snapshot.copy(
-    `SELECT ${values.join(', ')} FROM ${toFrom(table.source)}`,
-  )) {
-    pending.push(chunk)
-    pendingBytes += chunk.length
-    if (pendingBytes < neededBytes) continue
-    const data = Buffer.concat(pending)
-    for (let end; (end = inserter.endOfRow(data, offset)) <= data.length; offset = end)
-      inserter.add(data, offset, end)
-    neededBytes = inserter.endOfRow(data, offset) - offset
-    pending = [data.subarray(offset)]
-    pendingBytes = data.length - offset
-    offset = 0
-    onProgress(inserter.rowCount)
-    // The event loop gets a turn, so that signals such as SIGINT are handled.
-    await nextTurn()
-  }
+  // The import may start again after an error of SQLite, so the COPY has to be read to its end.
+  let failure: SqliteError | undefined
+  await snapshot.copy(`SELECT ${values.join(', ')} FROM ${toFrom(table.source)}`, {
+    // The length of the value that exceeds the limit may be the last thing within it.
+    rowBytesMax: ROW_BYTES_MAX + 4,
+    add(data, start, end) {
+      try {
+        if (!failure) inserter.add(data, start, end)
+      } catch (error) {
+        if (!(error instanceof SqliteError)) throw error
+        failure = error
+      }
+    },
+    onIdle: () => onProgress(inserter.rowCount),
+  })
+  if (failure) throw failure
   inserter.flush()
 }
 
@@ -78,6 +71,9 @@ class RowInserter {
   readonly #statements: string[] = []
   #cells = Buffer.alloc(2 * BATCH_BYTES)
   #view = new DataView(this.#cells.buffer)
+  /** The bytes that contained the last row. */
+  #data: Buffer | undefined
+  #source: DataView = this.#view
   /** The cells follow their count. */
   #bytes = 4
   #rows = 0
@@ -91,28 +87,20 @@ class RowInserter {
       columns.length === 0 ? 1 : Math.min(BATCH_ROWS, Math.floor(PARAMETERS_MAX / columns.length))
   }
 
-  /** If the row is incomplete, or is the trailer, the result is beyond the end of the data. */
-  endOfRow(data: Buffer, start: number): number {
-    let at = start + 2
-    if (at > data.length || data[start] === 0xff) return data.length + 1
-    for (let i = 0; i < this.#types.length; i++) {
-      if (at + 4 > data.length) return at + 4
-      const length = data.readInt32BE(at)
-      at += 4 + Math.max(length, 0)
-      if (length > VALUE_BYTES_MAX) throw this.#tooLarge(i, 'a value', length, VALUE_BYTES_MAX)
-      if (at - start > ROW_BYTES_MAX) throw this.#tooLarge(i, 'a row', at - start, ROW_BYTES_MAX)
-    }
-    return at
-  }
-
   add(data: Buffer, start: number, end: number): void {
     const types = this.#types
+    if (end - start > VALUE_BYTES_MAX) this.#checkSize(data, start)
     this.#reserve(end - start + 4 * types.length)
     const cells = this.#cells
     const view = this.#view
+    if (data !== this.#data) {
+      this.#data = data
+      this.#source = new DataView(data.buffer, data.byteOffset, data.length)
+    }
+    const source = this.#source
     let to = this.#bytes
     for (let i = 0, at = start + 2; i < types.length; i++) {
-      const length = data.readInt32BE(at)
+      const length = source.getInt32(at)
       const type = types[i]!
       at += 4
       to += 4
@@ -120,19 +108,23 @@ class RowInserter {
         view.setUint32(to - 4, CellType.null, true)
         continue
       }
-      if (type === CellType.double && Number.isNaN(data.readDoubleBE(at))) {
+      if (type === CellType.double && Number.isNaN(source.getFloat64(at))) {
         view.setUint32(to - 4, CellType.text | (3 << 3), true)
         view.setUint32(to, NAN_TEXT, true)
         to += 4
       } else if (type === CellType.int64 || type === CellType.double) {
         view.setUint32(to - 4, type, true)
-        view.setInt32(to, data.readInt32BE(at + 4), true)
-        view.setInt32(to + 4, data.readInt32BE(at), true)
+        view.setInt32(to, source.getInt32(at + 4), true)
+        view.setInt32(to + 4, source.getInt32(at), true)
         to += 8
       } else {
         view.setUint32(to - 4, type | (length << 3), true)
         if (length > SHORT_BYTES) data.copy(cells, to, at, at + length)
-        else for (let k = 0; k < length; k++) cells[to + k] = data[at + k]!
+        else {
+          let k = 0
+          for (; k + 4 <= length; k += 4) view.setInt32(to + k, source.getInt32(at + k, true), true)
+          for (; k < length; k++) cells[to + k] = data[at + k]!
+        }
         to += (length + 3) & ~3
       }
       at += length
@@ -150,6 +142,15 @@ class RowInserter {
     statement.run()
     this.#rows = 0
     this.#bytes = 4
+  }
+
+  #checkSize(data: Buffer, start: number): void {
+    for (let i = 0, at = start + 2; i < this.#types.length; i++) {
+      const length = data.readInt32BE(at)
+      at += 4 + Math.max(length, 0)
+      if (length > VALUE_BYTES_MAX) throw this.#tooLarge(i, 'a value', length, VALUE_BYTES_MAX)
+      if (at - start > ROW_BYTES_MAX) throw this.#tooLarge(i, 'a row', at - start, ROW_BYTES_MAX)
+    }
   }
 
   #toInsert(): string {
