@@ -2,6 +2,7 @@
 ** the files in patches/. */
 
 /* The functions of ours that the patches call. */
+#include "sql/column-types.h"
 #include "sql/deleted-values.h"
 #include "sql/footprint.h"
 #include "sql/generated-keys.h"
@@ -20,3 +21,5 @@
 #include "sql/footprint-internals.h"
 #include "sql/schema-steps-internals.h"
 #include "sql/sqlite-internals.h"
+#include "sql/typing-internals.h"
+#include "sql/column-types-internals.h"

@@ -51,8 +51,8 @@ for patch in "${patches[@]}"; do expect_outcome passed "$patch"; done
 for patch in "${patches[@]}"; do
   echo "without $patch"
   rm "$patch"
-  # Our code uses a field that patch 12 adds, so nothing can be built without that one.
-  if [[ "$patch" = */12-* ]] && ! build 2> /dev/null; then
+  # Our code uses fields that patches 12 and 16 add, so nothing can be built without those.
+  if [[ "$patch" = */1[26]-* ]] && ! build 2> /dev/null; then
     echo "  does not build"
   else
     build

@@ -56,6 +56,9 @@ export const FEED_KEYS_VERSION = 8
 /** From this cluster version on, a draft can be adopted although its target has changed meanwhile. */
 export const ONLINE_DRAFTS_VERSION = 8
 
+/** From this cluster version on, every node knows decimal and time types. */
+export const COLUMN_TYPES_VERSION = 8
+
 /** The highest cluster version of this code. */
 export const CLUSTER_VERSION: number = CLUSTER_FORMATS.length - 1
 

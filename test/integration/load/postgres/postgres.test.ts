@@ -5,6 +5,7 @@ import { commandCases } from './command-cases.ts'
 import { lossCases } from './loss-cases.ts'
 import { schemaCases } from './schema-cases.ts'
 import { serversForSuite } from './servers.ts'
+import { statementCases } from './statement-cases.ts'
 import { valueCases } from './value-cases.ts'
 
 describe.skipIf(!hasPostgres())('an import from PostgreSQL', () => {
@@ -12,5 +13,6 @@ describe.skipIf(!hasPostgres())('an import from PostgreSQL', () => {
   valueCases(servers)
   schemaCases(servers)
   lossCases(servers)
+  statementCases(servers)
   commandCases(servers)
 })

@@ -24,6 +24,18 @@ const CONSTRAINED: [definition: string, ...rows: string[]][] = [
     "'Infinity'",
     'null',
   ],
+  [
+    'a numeric(30,2), b numeric(4), check (a / b * 3 < 1.5 and -a % 0.25 = 0)',
+    '1, 3',
+    '1.5, 3',
+    '1.1, 3',
+  ],
+  [
+    'a timestamptz, b date, check (a::date <= b and a >= b)',
+    "'2027-01-31 12:00', '2027-01-31'",
+    "'2027-02-01', '2027-01-31'",
+    "'infinity', 'infinity'",
+  ],
   ['a numeric unique', "'1.0'", "'1.00'", '1', "'10'"],
   ['a numeric(30,2), b int, check (a >= b)', "'10.00', 9", "'9.00', 10", "'-1', -2"],
   ['a numeric(30,2) check (abs(coalesce(a, 0)) between 1 and 20)', "'-3'", "'100'", 'null'],
@@ -173,8 +185,8 @@ export function schemaCases(servers: Servers): void {
         f uuid default gen_random_uuid(), g text default gen_random_uuid(), h date default now(), i timestamptz(0) default now());
       insert into clock default values`
     const { db, rows, objects } = await servers.load(script, { allowLostConstraints: true })
-    expect(objects('lost-constraint')).toEqual(['expression of t.third'])
-    await db.execute('insert into t (third) select third from t; insert into clock default values')
+    expect(objects('lost-constraint')).toEqual([])
+    await db.execute('insert into t default values; insert into clock default values')
     const [imported, inserted] = await rows('select * from t')
     expect(inserted).toEqual(imported)
     const [before, after] = (await rows('select * from clock')) as string[][]
@@ -292,16 +304,7 @@ export function schemaCases(servers: Servers): void {
       message: expect.stringContaining('constraint overlap on t'),
     })
     const { db, objects } = await servers.load(script, { allowLostConstraints: true })
-    const lost = [
-      'custom',
-      'doubled',
-      'letters',
-      'overlap',
-      'past',
-      'rounded',
-      'same_doc',
-      'unchecked',
-    ]
+    const lost = ['custom', 'letters', 'overlap', 'past', 'rounded', 'same_doc', 'unchecked']
     expect(objects('lost-constraint')).toEqual(lost.map((it) => `constraint ${it} on t`))
     expect(objects('not-translated')).toEqual([
       'function noop',

@@ -198,7 +198,7 @@ export function valueCases(servers: Servers): void {
       [null, 8.64e15, null, -330 * 86_400_000, 0.12345678901234568, 3],
     ])
     const { rows } = await db.execute(
-      'insert into t default values returning fine - unixepoch() * 1000 as ms',
+      'insert into t default values returning cast(fine as integer) - unixepoch() * 1000 as ms',
     )
     expect(rows[0]!['ms']).toBeOneOf(Array.from({ length: 1000 }, (_, ms) => ms))
     for (const wrong of [{ 't.day': 'real' }, { 't.missing': 'text' }, { date: 'unix' }])
@@ -214,7 +214,7 @@ export function valueCases(servers: Servers): void {
         (2, null, 2, '{}', 2, '{}', '', 1)`)
     const corruptions: [from: string | RegExp, to: string, message: string][] = [
       ['SS.US', 'SS.MS"000"', 't.at'],
-      ['"amount"::float8', '"amount"::float8 + 1e-9', 't.amount'],
+      ['"amount"::float8', '"amount"::float8 + 0.01', 't.amount'],
       ['"doc"::text', `nullif("doc"::text, 'null')`, 't.doc'],
       ['"n"::int8', '"n"::float8::int8', 't.n'],
       ['"id"::int8', '3 - "id"::int8', 't.at'],

@@ -67,6 +67,8 @@ const TEMPORARY_SIZE_HINT =
   'Store fewer rows in temporary tables, or use an ordinary table. SQLite also reports this error if an AUTOINCREMENT column has reached the maximum rowid.'
 const NO_TABLE_HINT =
   'Check the name, and make sure that your migrations have run. Temporary tables and views are dropped at the end of the script, batch, transaction or migration that created them.'
+/** The errors of column types end with a hint: QL_HINT in wasm/src/sql/column-types.h. */
+const TYPE_ERROR = /^(.*)\. Hint: (.*)$/s
 const SCHEMA_WRITE = 'table sqlite_master may not be modified'
 const SCHEMA_WRITE_HINT =
   'quorumlite does not allow direct writes to the schema table, even with PRAGMA writable_schema. Use ALTER TABLE instead. To restore a dump that contains virtual tables, use `quorumlite load`.'
@@ -296,6 +298,13 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
     )
   if (error.deniedReason !== undefined) {
     return refuse('STATEMENT_REFUSED', refusalHint(error.deniedReason))
+  }
+  const isWrongType = constraintCode(error.code, error.message) === 'CONSTRAINT_DATATYPE'
+  const [, problem, advice] = TYPE_ERROR.exec(error.message) ?? []
+  if (advice && (isWrongType || error.primaryCode !== SQLITE_CONSTRAINT)) {
+    const hint = `${advice}. See docs/reference/column-types.md.`
+    const code = isWrongType ? 'CONSTRAINT_DATATYPE' : 'SQL_ERROR'
+    return new QuorumliteError(code, `${problem}. ${advice}`, { cause: error, details, hint })
   }
   if (error.primaryCode === SQLITE_CONSTRAINT && error.message.startsWith(REFUSED_ACTION)) {
     const child = error.message.slice(REFUSED_ACTION.length)

@@ -330,6 +330,7 @@ function payloadBytes(value: unknown, naming: Naming, i: number): number {
           throw new QuorumliteError(
             'INVALID_PARAMETER',
             `${naming(i)} is a detached (transferred) ${value[Symbol.toStringTag]}, which cannot be bound`,
+            value instanceof Date ? { hint: 'Pass date.toISOString().' } : {},
           )
         }
         return padded(checkLength(value.byteLength, naming, i))

@@ -48,11 +48,11 @@ const TYPES: Hints = [
   [/^(small|big)?serial$/, SEQUENCE],
   [/^(bigint|smallint|bool|boolean)$/, 'Declare the column as `integer`'],
   [/^bytea$/, 'Declare the column as `blob`'],
+  [/^(numeric|decimal)\b/, 'Declare the column as `text constraint "type decimal(12,2)"`'],
   [
-    /^(numeric|decimal)\b/,
-    'Declare the column as `text collate decimal`, or store cents as integers',
+    /^(timestamp|timestamptz|date)\b/,
+    'Declare the column as `text constraint "type timestamptz"`, or with the type `date`',
   ],
-  [/^(timestamp|timestamptz|date)\b/, 'Store times in UTC, as in `text default current_timestamp`'],
   [/^uuid$/, UUID],
   [/^jsonb?$/, 'Write `doc text check (json_valid(doc))`'],
 ]

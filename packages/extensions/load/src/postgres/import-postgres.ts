@@ -2,7 +2,7 @@
 
 import type { Client, OperationOptions } from '@quorumlite/client'
 import { loadParser } from '@quorumlite/load/vendor/postgres'
-import { QuorumliteError } from '@quorumlite/wire'
+import { COLUMN_TYPES_VERSION, QuorumliteError, requireClusterVersion } from '@quorumlite/wire'
 import type {
   PostgresLoadOptions,
   PostgresLoadResult,
@@ -31,7 +31,9 @@ export async function importPostgres(
 ): Promise<PostgresLoadResult> {
   const { replace = false, signal, onProgress } = options
   const call = signal ? { signal } : {}
-  if (!replace) await requireEmpty(client, database, call)
+  const exists = (await client.databases(call)).some(({ name }) => name === database)
+  if (exists && !replace) await requireEmpty(client, database, call)
+  await requireColumnTypes(client, call)
   const { plan, file, rowCounts } = await withSource(url, options, (snapshot, catalog) =>
     copy(snapshot, catalog, options),
   )
@@ -48,6 +50,13 @@ export async function importPostgres(
   return { schema: schemaOf(plan), findings: plan.findings, tables, bytes: file.size }
 }
 
+/** An older node would compare the imported decimals and times as text. */
+async function requireColumnTypes(client: Client, call: OperationOptions): Promise<void> {
+  const status = await client.status(client.leaderId ?? client.members[0]!.nodeId, call)
+  const clusterVersion = status.clusterVersion?.current ?? 0
+  requireClusterVersion({ clusterVersion }, COLUMN_TYPES_VERSION, 'an import from PostgreSQL')
+}
+
 /** Fails before the copy, rather than after it. The import checks this again when it commits. */
 async function requireEmpty(
   client: Client,
@@ -55,7 +64,6 @@ async function requireEmpty(
   call: OperationOptions,
 ): Promise<void> {
   const db = client.database(database)
-  if (!(await client.databases(call)).some(({ name }) => name === database)) return
   const objects = await db.query(
     "SELECT 1 FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*' LIMIT 1",
     [],

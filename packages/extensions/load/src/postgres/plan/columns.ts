@@ -5,7 +5,9 @@ import type { Column } from '../source/catalog.ts'
 import { namesOf, type Relation, toFrom } from '../source/relations.ts'
 import { collate } from '../sql/collation.ts'
 import { Names } from '../sql/names.ts'
+import { inOrder } from '../sql/term.ts'
 import { CASTS, defaultStorage, type PostgresCast } from '../storage/choose-storage.ts'
+import { decimal } from '../storage/numbers.ts'
 import type { Storage } from '../storage/storage.ts'
 import { columnLabel, type Planning, type TargetColumn } from './planning.ts'
 
@@ -66,7 +68,9 @@ export async function planColumns(
 ): Promise<TargetColumn[]> {
   const { report } = planning
   const columns = columnsOf(planning, source)
-  const storages = columns.map((column) => casts.get(column) ?? defaultStorage(column.type))
+  const storages = await inOrder(columns, (column) =>
+    withMoneyScale(planning, casts.get(column) ?? defaultStorage(column.type)),
+  )
   const counts = await countRows(
     planning,
     source,
@@ -98,8 +102,16 @@ export async function planColumns(
         label,
         `The collation ${column.collation.name} is replaced by a comparison of code points.`,
       )
-    return { name, source: column, storage }
+    const isTyped = storage.columnType !== undefined && storage.columnType.kind !== 'boolean'
+    return { name, source: column, storage: { ...storage, isTyped } }
   })
+}
+
+/** Money is a 64-bit integer, whose scale depends on the server's lc_monetary. */
+async function withMoneyScale({ snapshot }: Planning, storage: Storage): Promise<Storage> {
+  if (storage.type.name !== 'money' || storage.format !== 'decimal') return storage
+  const [scale] = (await snapshot.evaluate(['scale(0::money::numeric)']))!
+  return decimal({ ...storage.type, modifiers: [19, Number(scale)] })
 }
 
 /** Counts the rows of the source that meet each condition. */

@@ -1,4 +1,4 @@
-import { quoteName } from '@quorumlite/wire'
+import { declareColumnType, quoteName } from '@quorumlite/wire'
 import type { Column } from '../source/catalog.ts'
 import { assign } from '../sql/casts.ts'
 import { translate } from '../sql/expression.ts'
@@ -6,6 +6,7 @@ import { attempt, bare, inOrder, parseExpression, Untranslatable } from '../sql/
 import { planChecks } from './checks.ts'
 import {
   columnLabel,
+  type Definition,
   idOf,
   lacks,
   type Planning,
@@ -25,6 +26,7 @@ export interface Keys {
   readonly counter: TargetColumn | undefined
   readonly primaryKey: readonly TargetColumn[]
   readonly foreignKeys: readonly string[]
+  readonly indexes: readonly Definition[]
 }
 
 export async function planCreateTable(
@@ -36,15 +38,22 @@ export async function planCreateTable(
   const generated = new Set<TargetColumn>()
   const columns = await inOrder(table.columns, async (column) => {
     const { name, source, storage } = column
-    if (column === counter) return `${quoteName(name)} INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL`
+    const declared = storage.columnType ? declareColumnType(storage.columnType) : storage.declared
+    if (column === counter)
+      return `${quoteName(name)} ${declared} PRIMARY KEY AUTOINCREMENT NOT NULL`
     const isKey = primaryKey.includes(column)
     const value = await translateValue(planning, table, column, isKey)
     if (source.isGenerated && value) generated.add(column)
+    // Other builds of SQLite lack this collation, so a column has it only if an index may need it.
+    const isCollated =
+      storage.collation !== 'decimal' ||
+      isKey ||
+      keys.indexes.some(({ sql }) => sql.includes(quoteName(name)))
     return [
       quoteName(name),
       // An INTEGER PRIMARY KEY would get a generated value where PostgreSQL rejects NULL.
-      storage.declared === 'INTEGER' && isKey && primaryKey.length === 1 ? 'INT' : storage.declared,
-      storage.collation && `COLLATE ${storage.collation}`,
+      isKey && primaryKey.length === 1 ? declared.replace(/^INTEGER/, 'INT') : declared,
+      storage.collation && isCollated && `COLLATE ${storage.collation}`,
       isNotNull(source) && 'NOT NULL',
       value,
     ]

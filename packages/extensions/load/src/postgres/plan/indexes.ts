@@ -65,7 +65,7 @@ export async function planIndexes(
     if (index.isViolated)
       report.add('lost-constraint', object, 'The rows of inheriting tables repeat its keys.')
     const id = idOf(table.name, 'index', `${index.relation} ${index.name}`)
-    const scope = tableScope(planning, table, 'stored', object)
+    const scope = tableScope(planning, withoutTypes(table), 'stored', object)
     const result = await attempt(() => translateIndex(index, scope, table))
     const problem = result instanceof Untranslatable ? lacks(result) : planning.divergences.get(id)
     if (result instanceof Untranslatable || problem !== undefined) {
@@ -99,6 +99,12 @@ export async function planIndexes(
       uniqueKeys.push(elements.map(({ name }) => name!))
   }
   return { definitions: [...definitions.values()], uniqueKeys }
+}
+
+/** The engine evaluates the expressions of an index as other builds of SQLite do. */
+function withoutTypes(table: Table): Table {
+  const columns = table.columns.map((it) => ({ ...it, storage: { ...it.storage, isTyped: false } }))
+  return { ...table, columns }
 }
 
 function isOwnPrimaryKey({ isPrimary, isExclusion, relation }: Index, { source }: Table): boolean {

@@ -117,7 +117,7 @@ function reportDialect({ catalog, report }: Planning): void {
     'LIKE ignores the case of ASCII letters, and lower() and upper() change no others. Replace ILIKE with unicode_lower(a) LIKE unicode_lower(b).',
   )
   everywhere(
-    'The range of a number and the format of a date or UUID are not checked in new values.',
+    'The range of an integer or float and the format of a UUID are not checked in new values.',
   )
   everywhere('Roles, privileges and comments are not imported.')
 }

@@ -70,7 +70,12 @@ export async function planImport(
   const byOid = new Map(keyed.map((table) => [table.source.oid, table]))
   const tables = await inOrder(keyed, async (table) => {
     const foreignKeys = await planForeignKeys(planning, table, byOid)
-    const keys = { counter: table.counter?.column, primaryKey: table.primaryKey, foreignKeys }
+    const keys = {
+      counter: table.counter?.column,
+      primaryKey: table.primaryKey,
+      foreignKeys,
+      indexes: table.indexes,
+    }
     const created = await planCreateTable(planning, table, keys)
     return { ...table, ...created, triggers: await planTriggers(planning, table, keys.counter) }
   })

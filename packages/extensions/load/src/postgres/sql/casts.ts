@@ -38,7 +38,8 @@ export async function assign(term: Term, storage: Storage, scope: Scope): Promis
   const sql =
     isNumber(from) && isNumber(storage) ? toNumber(term, storage, scope) : convert(term, storage)
   if (sql === undefined) unsupported(`a conversion from ${from.type.name} to ${storage.type.name}`)
-  return { sql, storage }
+  const staysTyped = from.isTyped && storage.type.name === 'numeric'
+  return { sql, storage: staysTyped ? { ...storage, isTyped: true } : storage }
 }
 
 /** Returns the time that the arguments of an SQLite date function denote. */
@@ -60,6 +61,13 @@ function isZoned({ type }: Storage): boolean {
 
 function toNumber({ sql, storage: from }: Term, to: Storage, scope: Scope): string | undefined {
   if (to.format === 'float') return from.format === 'float' ? sql : `CAST(${bare(sql)} AS REAL)`
+  if (from.isTyped && to.type.name !== 'numeric' && to.format === 'integer')
+    return `CAST(round(${bare(sql)}) AS INTEGER)`
+  if (from.isTyped) {
+    const [, digits] = to.type.modifiers
+    if (digits === undefined || (digits < 0 && to.isTyped)) return sql
+    return digits === from.scale ? sql : `round(${bare(sql)}, ${digits})`
+  }
   const isExact = from.scale !== undefined && from.format !== 'decimal'
   const scale = to.scale ?? from.scale
   if (from.format === 'decimal' && to.format === 'decimal' && scale === from.scale) return sql
@@ -81,11 +89,13 @@ function toNumber({ sql, storage: from }: Term, to: Storage, scope: Scope): stri
 function convert({ sql, storage: from }: Term, to: Storage): string | undefined {
   if (from.format === to.format) return sql
   if (from.digits !== undefined && to.digits !== undefined) {
-    if (to.digits < 0) return `substr(${sql}, 1, instr(${sql} || 'T', 'T') - 1)`
+    // A year with a sign has no fixed length.
+    if (to.digits < 0) return from.compares === 'order' ? `substr(${sql}, 1, 10)` : undefined
     if (to.digits < from.digits) return undefined
     const padding =
       from.digits < 0 ? `T00:00:00.${'0'.repeat(to.digits)}` : '0'.repeat(to.digits - from.digits)
-    return `iif(${sql} GLOB '*infinity', ${sql}, rtrim(${sql}, 'Z') || '${padding}${isZoned(to) ? 'Z' : ''}')`
+    const suffix = padding + (isZoned(to) ? 'Z' : '')
+    return `replace(rtrim(${sql}, 'Z') || '${suffix}', 'y${suffix}', 'y')`
   }
   if (from.format === 'boolean' && to.format === 'integer') return sql
   if (!['text', 'citext', 'padded'].includes(to.format)) return undefined
@@ -132,13 +142,20 @@ function unifyNumbers(terms: readonly Term[], values: readonly Term[]): Term[] {
     .find((it) => it !== undefined)!.storage
   const { scale: _, ...unscaled } = widest
   const scale = Math.max(...values.map((it) => it.storage.scale ?? Infinity))
-  const storage = scale === Infinity ? unscaled : { ...widest, scale }
+  const isTyped = widest.format !== 'float' && values.some((it) => it.storage.isTyped)
+  const storage = { ...(scale === Infinity ? unscaled : { ...widest, scale }), isTyped }
+  if (isTyped) return terms.map((term) => ({ sql: asNumber(term), storage }))
   return terms.map(({ sql, storage: from, constant }) => {
     if (sql === 'NULL' || (from.format === 'decimal') === (storage.format === 'decimal'))
       return { sql, storage }
     if (constant !== undefined && storage.format === 'decimal') return { sql: `'${sql}'`, storage }
     return { sql: `CAST(${bare(sql)} AS ${storage.format === 'float' ? 'REAL' : 'TEXT'})`, storage }
   })
+}
+
+/** A literal keeps its digits beside a typed value, and other builds of SQLite read it as a number. */
+export function asNumber({ sql, constant }: Term): string {
+  return constant === undefined ? sql : sql.replace(/^'(-?[\d.]+)'$/, '$1')
 }
 
 /** Returns SQL under which SQLite compares the term as PostgreSQL does. */
@@ -153,6 +170,9 @@ export function comparable(term: Term, need: 'equality' | 'order', scope: Scope)
   if (need === 'order' ? !isOrdered : compares === 'none')
     unsupported(`${need === 'order' ? 'ordering' : 'comparing'} values of type ${type.name}`)
   if (storage.format === 'citext') return changeCase('lower', sql, scope.catalog.collations.default)
+  // Other builds of SQLite evaluate a CHECK constraint too, and would compare the text.
+  if (storage.isTyped && collation === 'decimal')
+    return scope.usage === 'check' && !/^(-?\d|'|NULL$)/.test(sql) ? `(${sql} + 0)` : sql
   // A column has its own collation, which also applies to a literal that it is compared with.
   const isSimple = /^('(?:[^']|'')*'|NULL|("(?:[^"]|"")*"\.?)+)$/.test(sql)
   return collation === undefined || isSimple ? sql : `(${sql} COLLATE ${collation})`

@@ -1,9 +1,9 @@
 // Constants are converted by PostgreSQL, with the same expression as the imported rows.
 
-import { quoteName, quoteText } from '@quorumlite/wire'
+import { quoteName, quoteText, REAL_DIGITS } from '@quorumlite/wire'
 import type { A_Const, TypeName } from 'libpg-query'
 import type { PgType } from '../source/types.ts'
-import { fixed, REAL_DIGITS } from '../storage/numbers.ts'
+import { fixed } from '../storage/numbers.ts'
 import { isInstant, type Storage } from '../storage/storage.ts'
 import { type Scope, storageOf, stringsOf, type Term, unsupported } from './term.ts'
 

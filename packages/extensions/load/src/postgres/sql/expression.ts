@@ -142,7 +142,11 @@ async function translateOperator(
   const [operator = '', schema = 'pg_catalog'] = stringsOf(name).toReversed()
   if (!lexpr) {
     const { sql, storage } = await translate(rexpr, scope)
-    if (operator !== '-' || !isNumber(storage) || storage.format === 'decimal')
+    if (
+      operator !== '-' ||
+      !isNumber(storage) ||
+      (storage.format === 'decimal' && !storage.isTyped)
+    )
       unsupported(`the operator ${operator}`)
     return { sql: `(- ${sql})`, storage }
   }

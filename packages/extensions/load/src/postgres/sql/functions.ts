@@ -1,6 +1,6 @@
 // The functions of PostgreSQL that have an equivalent in SQLite.
 
-import { fixed } from '../storage/numbers.ts'
+import { decimal, fixed } from '../storage/numbers.ts'
 import { isNumber } from '../storage/storage.ts'
 import { asText, atClock, comparable } from './casts.ts'
 import { changeCase, collationOf } from './collation.ts'
@@ -98,12 +98,17 @@ const FUNCTIONS: Readonly<Record<string, Translation>> = {
     typed(scope, 'text', `concat(${(await inOrder(args, (it) => asText(it, scope))).join(', ')})`),
   abs: ([{ sql, storage }]) =>
     isNumber(storage) && {
-      sql: storage.format === 'decimal' ? `ltrim(${sql}, '-')` : `abs(${bare(sql)})`,
+      sql:
+        storage.format === 'decimal' && !storage.isTyped
+          ? `ltrim(${sql}, '-')`
+          : `abs(${bare(sql)})`,
       storage,
     },
   round: ([{ sql, storage }, digits], scope) => {
     const scale = Number(digits?.sql ?? 0)
     if (!isNumber(storage) || !(scale >= 0)) return false
+    if (storage.isTyped && storage.format !== 'integer')
+      return { sql: `round(${bare(sql)}, ${scale})`, storage: { ...storage, scale } }
     if (storage.format !== 'fixed' && scope.usage !== 'view') return false
     // A REAL such as 1.005 is slightly less than that number, so its digits are rounded as an integer.
     const extra = storage.format === 'fixed' ? storage.scale! - scale : undefined
@@ -197,6 +202,10 @@ export async function applyAggregate(
   if ((name === 'min' || name === 'max') && !storage.type.labels && storage.format !== 'citext')
     return { sql: call(name, comparable(value, 'order', scope)), storage }
   if (!isNumber(storage) || (name !== 'sum' && name !== 'avg')) return undefined
+  if (storage.isTyped) {
+    const quotient = { ...decimal(scope.catalog.types.builtIn('numeric')), isTyped: true }
+    return { sql: call(name, sql), storage: name === 'sum' ? storage : quotient }
+  }
   if (name === 'sum' && storage.format === 'fixed')
     return { sql: `round(${call(name, sql)}, ${storage.scale})`, storage }
   if (name === 'avg' || storage.format !== 'integer') return typed(scope, 'float8', call(name, sql))

@@ -1,7 +1,7 @@
 import { quoteText } from '@quorumlite/wire'
-import { fixed } from '../storage/numbers.ts'
+import { decimal, fixed } from '../storage/numbers.ts'
 import { isNumber } from '../storage/storage.ts'
-import { asText, atClock, comparable, unify } from './casts.ts'
+import { asNumber, asText, atClock, comparable, unify } from './casts.ts'
 import { changeCase, collationOf } from './collation.ts'
 import { textOf } from './constants.ts'
 import { likeToGlob, translateRegexp } from './patterns.ts'
@@ -40,22 +40,43 @@ export async function applyOperator(
   return unsupported(`the operator ${operator} on ${a.storage.type.name}`)
 }
 
-/** Sums and products of short decimals are rounded to their exact scale, which removes the error. */
+/**
+ * Sums and products of short decimals are rounded to their exact scale. That removes the error in an
+ * index, and in other builds of SQLite.
+ */
 function calculate(operator: string, a: Term, b: Term, scope: Scope): Term {
   const formats = [a.storage.format, b.storage.format]
   const sql = `${a.sql} ${operator} ${b.sql}`
   const isNumeric = [a, b].some(({ storage }) => storage.type.name === 'numeric')
+  const isTyped = !formats.includes('float') && [a, b].some(({ storage }) => storage.isTyped)
+  const isMoney = [a, b].some(({ storage }) => storage.type.name === 'money')
+  if (isTyped && isMoney && !/^[-+]$/.test(operator) && (operator !== '*' || isNumeric))
+    unsupported(`the operator ${operator} on money`)
+  if (
+    isTyped &&
+    /^[-+*/%]$/.test(operator) &&
+    (/^[/%]$/.test(operator) || formats.includes('decimal'))
+  ) {
+    const storage = {
+      ...decimal(scope.catalog.types.builtIn(isMoney ? 'money' : 'numeric')),
+      isTyped,
+    }
+    return { sql: `(${asNumber(a)} ${operator} ${asNumber(b)})`, storage }
+  }
   if (
     formats.every((it) => it === 'integer') &&
     /^[-+*/%&|]$/.test(operator) &&
     !(isNumeric && operator === '/')
   )
-    return { sql: `(${sql})`, storage: (b.storage.type.name === 'numeric' ? b : a).storage }
+    return {
+      sql: `(${sql})`,
+      storage: { ...(b.storage.type.name === 'numeric' ? b : a).storage, isTyped },
+    }
   if (!/^[-+*/]$/.test(operator)) unsupported(`the operator ${operator} on these numbers`)
   if (operator !== '/' && !formats.includes('float') && !formats.includes('decimal')) {
     const scales = [a.storage.scale!, b.storage.scale!] as const
     const scale = operator === '*' ? scales[0] + scales[1] : Math.max(...scales)
-    const storage = fixed(scope.catalog.types.builtIn('numeric'), scale)
+    const storage = { ...fixed(scope.catalog.types.builtIn('numeric'), scale), isTyped }
     return { sql: scale === 0 ? `(${sql})` : `round(${sql}, ${scale})`, storage }
   }
   const isFloat = [a, b].some(({ storage }) => storage.type.name.startsWith('float'))

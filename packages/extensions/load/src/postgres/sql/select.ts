@@ -2,7 +2,7 @@
 
 import { quoteName } from '@quorumlite/wire'
 import type { Alias, JoinExpr, Node, RangeVar, SelectStmt } from 'libpg-query'
-import type { Storage } from '../storage/storage.ts'
+import { isNumber, type Storage } from '../storage/storage.ts'
 import { comparable } from './casts.ts'
 import { translate, translateOrder, truthOf } from './expression.ts'
 import { Names } from './names.ts'
@@ -141,7 +141,7 @@ function selectable(term: Term, isCompared: boolean, scope: Scope): string {
   const { collation, format } = term.storage
   if (isCompared && format === 'citext') unsupported('DISTINCT on citext')
   if (isCompared) comparable(term, 'equality', scope)
-  if (collation === undefined) return term.sql
+  if (collation === undefined || term.storage.isTyped) return term.sql
   return `(CAST(${bare(term.sql)} AS TEXT) COLLATE ${collation})`
 }
 
@@ -159,7 +159,9 @@ async function translateCompound(select: SelectStmt, scope: ViewScope): Promise<
   ]
   const columns = left.columns.map(({ name, storage }, i) => {
     const other = right.columns[i]!.storage
-    if (storage.format !== other.format) unsupported(`${operator} of differently stored columns`)
+    const areDecimals = [storage, other].every((it) => it.isTyped && isNumber(it))
+    if (storage.format !== other.format && !areDecimals)
+      unsupported(`${operator} of differently stored columns`)
     selectable({ sql: '', storage }, !select.all, scope)
     return { name, storage: (other.scale ?? 0) > (storage.scale ?? 0) ? other : storage }
   })

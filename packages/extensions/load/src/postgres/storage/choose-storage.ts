@@ -1,6 +1,6 @@
 import type { PgType } from '../source/types.ts'
 import { jsonArray } from './arrays.ts'
-import { castToEpoch, castToMilliseconds, isoText } from './instants.ts'
+import { castTimeToEpoch, castToEpoch, castToMilliseconds, isoText } from './instants.ts'
 import * as numbers from './numbers.ts'
 import { isInstant, type Storage } from './storage.ts'
 import * as texts from './texts.ts'
@@ -45,8 +45,14 @@ const isExactNumber = ({ name }: PgType): boolean => /^(numeric|money|int[248])$
 
 /** Each returns false for a type that it does not apply to. */
 export const CASTS: Readonly<Record<PostgresCast, (type: PgType) => Storage | false>> = {
-  'epoch-ms': (type) => isInstant(type) && castToEpoch(type, 'milliseconds'),
-  'epoch-s': (type) => isInstant(type) && castToEpoch(type, 'second'),
+  'epoch-ms': (type) =>
+    type.name === 'time'
+      ? castTimeToEpoch(type, 'epoch-ms')
+      : isInstant(type) && castToEpoch(type, 'milliseconds'),
+  'epoch-s': (type) =>
+    type.name === 'time'
+      ? castTimeToEpoch(type, 'epoch-s')
+      : isInstant(type) && castToEpoch(type, 'second'),
   milliseconds: (type) => type.name === 'interval' && castToMilliseconds(type),
   decimal: (type) => isExactNumber(type) && numbers.decimal(type),
   real: (type) => isExactNumber(type) && numbers.castToReal(type),

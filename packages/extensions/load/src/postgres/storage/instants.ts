@@ -1,5 +1,6 @@
 // Storage for dates, timestamps and durations. The snapshot's time zone is UTC.
 
+import type { TimeType } from '@quorumlite/wire'
 import type { PgType } from '../source/types.ts'
 import { bitsOf, type Storage, type Template } from './storage.ts'
 import { usualIsoParser } from './usual-iso-parser.ts'
@@ -12,6 +13,7 @@ const INT32_MAX = 2n ** 31n - 1n
 
 /** The latest time of a JavaScript Date, which stands for infinity after a cast to a number. */
 const DATE_MS_MAX = 8_640_000_000_000_000
+const DATE_MAX = '275760-09-13'
 
 const hasUsualYear: Template = (x) => `(${x} >= '0001-01-01' AND ${x} < '10000-01-01')`
 
@@ -20,6 +22,19 @@ const expandedYear: Template = (x) => `
   CASE WHEN ${x} >= '10000-01-01' THEN '+' || to_char(extract(year FROM ${x}), 'FM9000000')
     WHEN ${x} >= '0001-01-01 BC' THEN '0000'
     ELSE '-' || to_char(-1 - extract(year FROM ${x}), 'FM000000') END`
+
+/** The column type of a date, time or timestamp. */
+export function timeType(
+  { name, modifiers: [precision] }: PgType,
+  unit?: TimeType['unit'],
+): TimeType {
+  return {
+    kind: name as TimeType['kind'],
+    storage: unit ? 'INTEGER' : 'TEXT',
+    ...(unit && { unit }),
+    ...(precision !== undefined && { precision }),
+  }
+}
 
 /** ISO 8601 text of a fixed length, which sorts by time. */
 export function isoText(type: PgType): Storage {
@@ -32,6 +47,7 @@ export function isoText(type: PgType): Storage {
   const storage: Storage = {
     type,
     declared: 'TEXT',
+    columnType: timeType(type),
     format: `${type.name} ${digits}`,
     compares: 'order',
     digits,
@@ -48,16 +64,14 @@ export function isoText(type: PgType): Storage {
     },
     fromClock: (clock) =>
       isDate ? `date(${clock})` : `strftime('%Y-%m-%dT%H:%M:${seconds}${zone}', ${clock})`,
-    ...(!isDate && {
-      difference: `Timestamps are compared as text, so write them in the form 2027-01-31T12:00:00.${'0'.repeat(digits)}${zone}, or cast them to epoch-ms.`,
-    }),
   }
-  const difference = 'Years before 1 BC and after 9999 begin with a sign, and do not sort by time.'
+  const difference =
+    'Years before 1 BC and after 9999 begin with a sign, and do not sort by time. The column is plain text, so cast it to epoch-ms to compare it.'
   return {
     ...storage,
     fallback: {
       when: (x) => `isfinite(${x}) AND (${x} < '0001-01-01 BC' OR ${x} >= '10000-01-01')`,
-      storage: { ...storage, compares: 'equality', difference },
+      storage: { ...storage, columnType: undefined, compares: 'equality', difference },
     },
   }
 }
@@ -96,15 +110,17 @@ function readDigits(text: string, start: number, count = 2): number {
 export function castToEpoch(type: PgType, unit: 'milliseconds' | 'second'): Storage {
   const perSecond = unit === 'second' ? 1 : 1000
   const max = (DATE_MS_MAX / 1000) * perSecond
-  const truncated: Template = (x) => `date_trunc('${unit}', ${x}::timestamp)`
+  const truncated: Template = (x) =>
+    `CASE WHEN ${x} >= '${DATE_MAX}' THEN 'infinity' ELSE date_trunc('${unit}', ${x}::timestamp) END`
   return {
     type,
     declared: 'INTEGER',
+    columnType: timeType(type, unit === 'second' ? 'epoch-s' : 'epoch-ms'),
     format: `epoch ${unit}`,
     compares: 'order',
     convert: (x) => `
-      CASE ${x} WHEN 'infinity' THEN ${max} WHEN '-infinity' THEN -${max}
-        ELSE round(extract(epoch FROM ${truncated(x)}) * ${perSecond})::int8 END`,
+      CASE WHEN ${x} >= '${DATE_MAX}' THEN ${max} WHEN ${x} = '-infinity' THEN -${max}
+        ELSE round(extract(epoch FROM date_trunc('${unit}', ${x}::timestamp)) * ${perSecond})::int8 END`,
     proof: {
       form: 'integer',
       original: (x) => bitsOf(`timestamp_send(${truncated(x)})`),
@@ -119,6 +135,24 @@ export function castToEpoch(type: PgType, unit: 'milliseconds' | 'second'): Stor
       unit === 'second'
         ? `unixepoch(${clock})`
         : `CAST(round(unixepoch(${clock}, 'subsec') * 1000) AS INTEGER)`,
+  }
+}
+
+/** The number of milliseconds or seconds since midnight, rounded down. */
+export function castTimeToEpoch(type: PgType, unit: 'epoch-ms' | 'epoch-s'): Storage {
+  const unitUs = unit === 'epoch-s' ? 1_000_000 : 1000
+  const microseconds: Template = (x) => bitsOf(`time_send(${x})`)
+  return {
+    type,
+    declared: 'INTEGER',
+    columnType: timeType(type, unit),
+    format: `time ${unit}`,
+    compares: 'order',
+    convert: (x) => `(round(extract(epoch FROM ${x}) * 1e6)::int8 / ${unitUs})`,
+    proof: { form: 'integer', original: (x) => `(${microseconds(x)} / ${unitUs})` },
+    loses: (x) => `${microseconds(x)} % ${unitUs} <> 0`,
+    fromClock: (clock) =>
+      `(CAST(round(unixepoch(${clock}, 'subsec') * 1000) AS INTEGER) % 86400000 / ${unitUs / 1000})`,
   }
 }
 

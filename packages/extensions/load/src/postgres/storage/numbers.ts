@@ -1,14 +1,8 @@
 // Storage for numbers, booleans and bytes.
 
+import { type DecimalType, INTEGER_DIGITS, REAL_DIGITS } from '@quorumlite/wire'
 import type { PgType } from '../source/types.ts'
 import { bitsOf, type Proof, type Storage, type Template } from './storage.ts'
-
-/** A decimal number with at most this many digits survives the conversion to a REAL and back. */
-export const REAL_DIGITS = 15
-const INTEGER_DIGITS = 18
-
-const ARITHMETIC =
-  'Arithmetic on decimals, including sum(), uses floating point, and new values are not rounded to the scale. Apply round() to results.'
 
 const unchanged: Template = (x) => x
 
@@ -28,6 +22,7 @@ export function boolean(type: PgType): Storage {
   return {
     type,
     declared: 'INTEGER',
+    columnType: { kind: 'boolean', storage: 'INTEGER' },
     format: 'boolean',
     compares: 'order',
     convert: (x) => `${x}::bool::int4::int8`,
@@ -89,12 +84,18 @@ export function numeric(type: PgType): Storage {
   const fallback = { when: (x: string) => `${x} = 'NaN'`, storage: decimal(type) }
   if (scale === 0 && precision <= INTEGER_DIGITS) {
     const proof = { form: 'text', original: (x: string) => `${x}::text`, restore: String } as const
-    const difference = 'These decimals are stored as integers, so / truncates its result.'
-    return { ...integer(type), proof, fallback, difference }
+    return { ...integer(type), columnType: decimalType(type, 'INTEGER'), proof, fallback }
   }
   if (precision <= REAL_DIGITS && scale > 0 && scale <= precision)
-    return { ...fixed(type, scale), fallback }
+    return { ...fixed(type, scale), columnType: decimalType(type, 'REAL'), fallback }
   return decimal(type)
+}
+
+/** The modifiers of money are set when its column is planned. */
+function decimalType({ name, modifiers }: PgType, storage: DecimalType['storage']): DecimalType {
+  const [precision, scale = 0] = name.startsWith('int') ? [INTEGER_DIGITS + 1] : modifiers
+  if (precision === undefined) return { kind: 'decimal', storage }
+  return { kind: name === 'money' ? 'money' : 'decimal', storage, precision, scale }
 }
 
 /** A decimal number that is stored as the nearest REAL, which prints as the same number. */
@@ -114,7 +115,6 @@ export function fixed(type: PgType, scale: number): Storage {
         return Number(text) === stored ? text : `inexact ${text}`
       },
     },
-    difference: ARITHMETIC,
   }
 }
 
@@ -126,15 +126,12 @@ export function decimal(type: PgType): Storage {
     type,
     declared: 'TEXT',
     collation: 'decimal',
+    columnType: decimalType(type, 'TEXT'),
     format: 'decimal',
     compares: 'order',
     ...(scale !== undefined && { scale: Math.max(scale, 0) }),
     convert,
     proof: { form: 'text', original: convert },
-    // The collation sorts text that is not a number after Infinity.
-    check: (x) => `${x} <= 'Infinity' OR ${x} = 'NaN'`,
-    difference:
-      'These decimals are stored as text with the decimal collation, which compares the column exactly. Arithmetic uses floating point, and the result of a function such as max() or coalesce() needs CAST(... AS REAL) before it is compared with a number.',
   }
 }
 
@@ -149,7 +146,7 @@ export function castToReal(type: PgType): Storage {
     convert: (x) => `nullif(${x}::numeric::float8, 'NaN')`,
     proof: floatProof(toFloat),
     loses: (x) => `${toFloat(x)}::text::numeric IS DISTINCT FROM ${x}::numeric`,
-    difference: ARITHMETIC,
+    difference: 'Arithmetic on these numbers uses floating point.',
   }
 }
 

@@ -1,6 +1,6 @@
 // How the values of a PostgreSQL type are stored. docs/reference/postgres.md lists the choices.
 
-import type { SqlValue } from '@quorumlite/wire'
+import type { ColumnType, SqlValue } from '@quorumlite/wire'
 import type { Collation } from '../source/collations.ts'
 import type { PgType } from '../source/types.ts'
 
@@ -14,6 +14,13 @@ export interface Storage {
   readonly collation?: 'NOCASE' | 'RTRIM' | 'decimal'
   /** The collation of text in PostgreSQL, and whether a COLLATE clause in an expression chose it. */
   readonly sourceCollation?: { readonly collation: Collation; readonly isExplicit: boolean }
+  /** The type that a column with this storage declares. */
+  readonly columnType?: ColumnType | undefined
+  /**
+   * Whether the engine knows that the value is a decimal or a time, and so gives PostgreSQL's results
+   * for it. That holds for such a column and what is computed from it, except in an index.
+   */
+  readonly isTyped?: boolean | undefined
   /** Values can be compared with each other if they have the same format. */
   readonly format: string
   /**

@@ -2,6 +2,7 @@
 
 import { quoteText } from '@quorumlite/wire'
 import type { PgType } from '../source/types.ts'
+import { timeType } from './instants.ts'
 import type { Storage, Template } from './storage.ts'
 
 /** Equal values of these types, and of types that are not built in, can have different texts. */
@@ -90,6 +91,7 @@ export function json(type: PgType): Storage {
 export function time(type: PgType): Storage {
   return {
     ...plain(type, 'time', 'order'),
+    columnType: timeType(type),
     fromClock: (clock) =>
       type.modifiers[0] === 0
         ? `time(${clock})`
