@@ -55,6 +55,21 @@ describe('a change of the schema', () => {
       })
     }))
 
+  test('to decimal columns reaches devices, which leave their checks to the server', () =>
+    run(async (context) => {
+      await using service = await SyncService.start(context, THEATRE)
+      const early = await service.device('ann')
+      await service.db.execute(`
+        alter table wallet add column old text collate decimal default '9.5' check (old < '10');
+        alter table wallet add column cap text constraint "type decimal" default '9.5' check (cap + 0 < 1_000);
+        create index by_cap on wallet (cap collate decimal)`)
+      for (const device of [early, await service.device('bob')]) {
+        await service.untilEqual(device, 'select * from wallet')
+        await service.untilEqual(device, "select name from sqlite_schema where name = 'by_cap'")
+      }
+      expect(await (await early.mutate.book({ seat: 1 })).settled).toEqual({ status: 'applied' })
+    }))
+
   test('that rebuilds a table leads to a snapshot, and keeps the queue', () =>
     run(async (context) => {
       await using service = await SyncService.start(context, THEATRE)

@@ -166,4 +166,9 @@ export interface ColumnInfo {
   /** The declared type, or an empty string if the column has none. */
   readonly type: string
   readonly generated: false | 'stored' | 'virtual'
+  /**
+   * The decimal, time or boolean type that the column declares, such as `decimal(12,2)` or
+   * `timestamptz epoch-ms`. See docs/reference/column-types.md.
+   */
+  readonly columnType?: string
 }

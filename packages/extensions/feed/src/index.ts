@@ -47,6 +47,7 @@ export {
   watchCommits,
 } from '@quorumlite/client/internal'
 export { captureTables } from './capture/automatic-feed.ts'
+export { toPortableStatement } from './changeset/portable-statement.ts'
 export { catchUp } from './catch-up.ts'
 export type { ChangeSelection } from './reading/change-reader.ts'
 export { readFeedContents, readSchemaObjects } from './reading/read-schema.ts'

@@ -3,6 +3,7 @@
 
 import type { ResetChange, SchemaChange, SchemaObject, TableInfo } from '@quorumlite/feed'
 import {
+  dependsOnTypes,
   firstTokens,
   firstWords,
   foldName,
@@ -10,13 +11,15 @@ import {
   type ProjectionRules,
   projectTable,
   quoteName,
+  readTypedColumns,
   splitSchemaChange,
   type TableProjection,
+  toPortableSql,
   unquoteName,
 } from '@quorumlite/wire'
 import { withExplicitReferences } from './explicit-references.ts'
 import { fileErrorOf, type NativeConnection } from './native-sqlite.ts'
-import { findReaderProblem, OLDEST_READER, withoutDigitSeparators } from './oldest-reader.ts'
+import { findReaderProblem, OLDEST_READER } from './oldest-reader.ts'
 
 export const STATUS_TABLE = '_quorumlite_replica'
 export const OMITTED_TABLE = '_quorumlite_omitted'
@@ -28,7 +31,9 @@ const TABLES_SQL =
 const COLUMNS_SQL = "select name, hidden from temp.pragma_table_xinfo(?, 'main') order by cid"
 const KEY_SQL = "select name from temp.pragma_table_info(?, 'main') where pk"
 const FUNCTIONS_SQL = 'select distinct name from temp.pragma_function_list'
-const DEFINITION_SQL = "select sql from main.sqlite_schema where type = 'table' and name = ?"
+const DEFINITION_SQL =
+  "select sql from main.sqlite_schema where type = 'table' and name = ? collate nocase"
+const NEEDS_TYPES = 'only quorumlite can calculate with its decimals or times'
 
 type CopiedColumns = ReadonlyMap<string, TableInfo['columns'][number]['generated']>
 
@@ -136,21 +141,32 @@ export class CopiedSchema {
   }
 
   #alter(sql: string, table: string): void {
+    if (dependsOnTypes(sql, new Set())) throw new Error(`table ${table} has a new decimal column`)
     this.#run(sql)
-    const [row] = this.#connection.prepare(DEFINITION_SQL).all(table) as { sql: string }[]
-    const { sql: projected, omitted } = this.#project(table, row!.sql)
+    const definition = this.#definitionOf(table)
+    const { sql: projected, omitted } = this.#project(table, definition)
     if (omitted[0]) throw new Error(`cannot copy ${omitted[0].name}: ${omitted[0].reason}`)
-    if (projected !== row!.sql) throw new Error(`table ${table} needs another definition`)
+    if (projected !== definition) throw new Error(`table ${table} needs another definition`)
   }
 
   #createIndex(index: Pick<SchemaObject, 'name' | 'sql'>): readonly Omission[] {
     return this.#create('index', index, () => {
       const tokens = firstTokens(index.sql, Infinity)
-      const terms = index.sql.slice(tokens.find(({ text }) => text === '(')!.start)
+      const at = tokens.findIndex(({ text }) => text === '(')
+      const terms = index.sql.slice(tokens[at]!.start)
       const problem = this.#problemForReaders(terms, false)
       if (problem) throw new Error(problem)
-      this.#run(index.sql)
+      // Rows that differ by the types of their columns can collide in the file.
+      const typed = readTypedColumns(this.#definitionOf(unquoteName(tokens[at - 1]!.text)))
+      const isWeakened = foldName(tokens[1]!.text) === 'unique' && dependsOnTypes(terms, typed)
+      this.#run(isWeakened ? `CREATE ${index.sql.slice(tokens[2]!.start)}` : index.sql)
     })
+  }
+
+  /** Returns an empty text if the file has no such table. */
+  #definitionOf(table: string): string {
+    const [row] = this.#connection.prepare(DEFINITION_SQL).all(table) as { sql: string }[]
+    return row?.sql ?? ''
   }
 
   /** Readers need not evaluate a virtual column, because the file can store its values instead. */
@@ -187,11 +203,14 @@ export class CopiedSchema {
   }
 
   #project(table: string, sql: string): TableProjection {
-    const problemOf: ProjectionRules['problemOf'] = (expression, columns, isVirtual) => {
+    const typed = readTypedColumns(sql)
+    const problemOf: ProjectionRules['problemOf'] = (expression, columns, generated) => {
+      if (dependsOnTypes(expression, typed)) return NEEDS_TYPES
+      if (generated && typed.has(foldName(generated.column))) return NEEDS_TYPES
       const row = columns.map((name) => `null as ${quoteName(name)}`).join(', ')
       try {
         this.#connection.prepare(`select ${expression} from (select ${row}) as ${quoteName(table)}`)
-        return this.#problemForReaders(expression, isVirtual)
+        return this.#problemForReaders(expression, generated?.isVirtual === true)
       } catch (error) {
         if (fileErrorOf(error)) throw error
         return (error as Error).message
@@ -204,6 +223,6 @@ export class CopiedSchema {
 
   /** Unlike `exec`, this never runs more than one statement. */
   #run(sql: string): void {
-    this.#connection.prepare(withoutDigitSeparators(sql)).all()
+    this.#connection.prepare(toPortableSql(sql)).all()
   }
 }

@@ -1,7 +1,7 @@
 // The file is written by a recent SQLite, and must be readable by SQLite 3.40, which Debian 12 has.
 // One definition that a reader cannot parse makes the whole file unreadable for it.
 
-import { firstTokens, foldName, tokenize, unquoteName } from '@quorumlite/wire'
+import { firstTokens, foldName, unquoteName } from '@quorumlite/wire'
 
 export const OLDEST_READER = 'SQLite 3.40'
 
@@ -59,12 +59,4 @@ export function findReaderProblem(
     else if (DATE_FUNCTIONS.includes(name)) problems.push({ kind: 'different', name })
   }
   return problems[0]
-}
-
-/** Turns `1_000_000` into `1000000`. */
-export function withoutDigitSeparators(sql: string): string {
-  let result = ''
-  for (const { kind, text } of tokenize(sql))
-    result += kind === 'literal' && /^[\d.]/.test(text) ? text.replaceAll('_', '') : text
-  return result
 }

@@ -2,6 +2,7 @@
 // docs/internals/formats.md.
 
 import type * as pb from '../../generated/messages.js'
+import { printColumnType, readColumnTypes } from '../browser/column-types.ts'
 import { tokenize } from '../browser/tokenizer.ts'
 import type { SqlValue } from './sql-value.ts'
 import { integer } from '../options/option-rules.ts'
@@ -67,6 +68,8 @@ export interface StoredTable {
   readonly unique?: true
   /** Set if the PRIMARY KEY clause has a COLLATE. Releases before 0.9 never set it. */
   readonly keyCollation?: true
+  /** The names and types of the columns that have a column type. Releases before 0.9 never set it. */
+  readonly types?: readonly (readonly [column: string, type: string])[]
 }
 
 /** The payload of a record `schema`, as JSON. */
@@ -101,6 +104,7 @@ export function toStoredTable(
     .sort((a, b) => Number(a[5]) - Number(b[5]))
     .map((column) => Number(column[0]))
   const isKeyRowid = key.length > 0 && !indexes.some((index) => index[3] === 'pk')
+  const types = [...readColumnTypes(sql)].map(([it, type]) => [it, printColumnType(type)] as const)
   return {
     name,
     columns: columns.map(([, column, type, , , , hidden]) =>
@@ -112,6 +116,7 @@ export function toStoredTable(
     rowid: isWithoutRowid ? 'none' : isKeyRowid ? 'key' : 'own',
     ...(indexes.some((index) => index[2] === 1 && index[3] !== 'pk') && { unique: true }),
     ...(!isKeyRowid && hasKeyCollation(sql) && { keyCollation: true }),
+    ...(types.length > 0 && { types }),
   }
 }
 

@@ -16,7 +16,11 @@ export interface ProjectionRules {
   /** The columns to remove. They must not be part of the primary key, and are not reported. */
   readonly hidden?: readonly string[]
   /** Returns why the copy cannot evaluate an expression over these columns, if it cannot. */
-  problemOf?(expression: string, columns: readonly string[], isVirtual: boolean): string | undefined
+  problemOf?(
+    expression: string,
+    columns: readonly string[],
+    generated: { readonly column: string; readonly isVirtual: boolean } | undefined,
+  ): string | undefined
   /** Whether a virtual generated column with this expression becomes a stored one. */
   stores?(expression: string): boolean
   /** Whether a foreign key may name this table and these of its columns. */
@@ -76,7 +80,7 @@ export function projectTable(table: string, sql: string, rules: ProjectionRules)
       const { name } = definition
       const subject = name === undefined ? table : `${table}.${name}`
       definition.clauses = definition.clauses.filter((clause) => {
-        const reason = problemOf(clause, removed, columns, rules)
+        const reason = problemOf(clause, name, removed, columns, rules)
         if (reason === undefined) return true
         const kind = kindOf(clause)
         if (isVirtual(clause)) {
@@ -110,6 +114,7 @@ export function indexMentions(sql: string, columns: ReadonlySet<string>): boolea
 
 function problemOf(
   clause: readonly Term[],
+  column: string | undefined,
   removed: ReadonlySet<string>,
   columns: readonly string[],
   rules: ProjectionRules,
@@ -119,8 +124,10 @@ function problemOf(
   const kind = kindOf(clause)
   if (group && !/^(DEFAULT|PRIMARY)$/.test(kind) && mentions(group.tokens, removed))
     return NEEDS_HIDDEN_COLUMN
+  const generated =
+    kind === 'GENERATED' ? { column: column!, isVirtual: isVirtual(clause) } : undefined
   if (group && /^(CHECK|DEFAULT|GENERATED)$/.test(kind))
-    return rules.problemOf?.(textOf([group]), columns, isVirtual(clause))
+    return rules.problemOf?.(textOf([group]), columns, generated)
   if (references < 0 || !rules.mayReference) return undefined
   const [parent, list] = clause.slice(references + 1)
   const names = list?.word === '(' ? splitAtCommas(list).map(([first]) => nameOf(first!)) : []
@@ -149,7 +156,9 @@ function toDefinition(terms: readonly Term[]): Definition {
   const clauses: Term[][] = []
   for (const [i, term] of terms.entries()) {
     const last = clauses.at(-1)
-    const isOnlyNamed = last?.[0]!.word === 'constraint' && last.length <= 2
+    // The name that declares a column's type must outlast the constraint that follows it.
+    const isType = isColumn && last?.length === 2 && /^type /i.test(nameOf(last[1]!))
+    const isOnlyNamed = last?.[0]!.word === 'constraint' && last.length <= 2 && !isType
     const begins = isColumn
       ? i > 0 && beginsColumnClause(terms, i)
       : TABLE_CONSTRAINTS.has(term.word)

@@ -75,13 +75,16 @@ export function toTableInfo({
   rowid,
   unique,
   keyCollation,
+  types,
 }: StoredTable): TableInfo {
+  const columnTypes = types && new Map(types)
   return {
     name,
     columns: columns.map(([column, type, kind]) => ({
       name: column,
       type,
       generated: kind ?? false,
+      ...(columnTypes?.has(column) && { columnType: columnTypes.get(column)! }),
     })),
     primaryKey: key.map((index) => columns[index]![0]),
     withoutRowid: rowid === 'none',

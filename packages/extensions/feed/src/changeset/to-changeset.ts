@@ -1,8 +1,9 @@
 import type { Row } from '@quorumlite/client'
 import { QuorumliteError, quoteName, splitSchemaChange, unsafeSchemaText } from '@quorumlite/wire'
-import type { ChangeBatch, RowChange, TableInfo } from '../change-types.ts'
+import type { ChangeBatch, RowChange, TableChange, TableInfo } from '../change-types.ts'
 import { hasKey, identityOf } from '../row-identity.ts'
 import { ChangesetWriter, isSameValue, writableColumns } from './changeset-writer.ts'
+import { toPortableStatement } from './portable-statement.ts'
 import { deleteStatement, insertStatement } from './row-statements.ts'
 
 /**
@@ -12,7 +13,8 @@ import { deleteStatement, insertStatement } from './row-statements.ts'
  * - `changeset`: pass the changeset to `sqlite3changeset_apply`.
  * - `sql`: run these statements, which clear a table for a reload or modify rows that a changeset
  *   cannot identify: those without a key, or whose key has its own collation.
- * - `schema`: run this single CREATE, ALTER or DROP statement.
+ * - `schema`: run this single CREATE, ALTER or DROP statement. It lacks the `decimal` collation, and
+ *   the CHECK constraints that depend on column types.
  * - `reset`: drop all tables and views. A snapshot follows.
  */
 export type ChangesetStep =
@@ -53,7 +55,7 @@ export function toChangeset(batches: ChangeBatch | readonly ChangeBatch[]): Chan
         steps.push(...toSchemaSteps(sql, `the definition of ${type} ${quoteName(name)}`))
     } else if (change.op === 'schema') {
       endRows()
-      steps.push(...toSchemaSteps(change.sql, 'a schema change'))
+      steps.push(...toSchemaSteps(change.sql, 'a schema change', change.tables))
     } else {
       const table = tables.get(change.table) ?? new MergedTable(change.tableInfo)
       tables.set(change.table, table)
@@ -64,10 +66,14 @@ export function toChangeset(batches: ChangeBatch | readonly ChangeBatch[]): Chan
   return steps
 }
 
-function toSchemaSteps(script: string, subject: string): ChangesetStep[] {
+function toSchemaSteps(
+  script: string,
+  subject: string,
+  tables?: readonly TableChange[],
+): ChangesetStep[] {
   const statements = splitSchemaChange(script)
   if (!statements) throw unsafeSchemaText(subject)
-  return statements.map((sql) => ({ kind: 'schema', sql }))
+  return statements.map((sql) => ({ kind: 'schema', sql: toPortableStatement(sql, tables) }))
 }
 
 function changesOf(batch: ChangeBatch | undefined): ChangeBatch['changes'] {

@@ -2,10 +2,9 @@
 // https://sqlite.org/datatype3.html#sort_order
 
 import type { Row } from '@quorumlite/client'
-import type { SqlValue } from '@quorumlite/wire'
+import { compareDecimals, type SqlValue } from '@quorumlite/wire'
 import type { TableInfo } from '../change-types.ts'
 import { InvalidText } from '../invalid-text.ts'
-import { compareDecimals } from './compare-decimals.ts'
 
 export const COLLATIONS = ['BINARY', 'NOCASE', 'RTRIM', 'DECIMAL'] as const
 

@@ -149,10 +149,10 @@ export class BatchEncoder {
     return [reset, visibleObjects(schema, this.#isSynced)]
   }
 
-  #encodeAlter({ sql }: SchemaChange): DeviceChange[] {
+  #encodeAlter({ sql, tables }: SchemaChange): DeviceChange[] {
     const table = alteredTable(sql)
     if (table === undefined || !this.#isSynced(table)) return []
-    return [{ op: 'alter', table, sql: toDeviceDefinition(sql, this.#isSynced) }]
+    return [{ op: 'alter', table, sql: toDeviceDefinition(sql, this.#isSynced, tables) }]
   }
 }
 

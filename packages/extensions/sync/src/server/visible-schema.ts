@@ -1,8 +1,8 @@
 // The part of a schema that a device gets. It names no table that is not synced, both to keep such
 // tables secret and because SQLite refuses statements that lead to a missing table.
 
-import type { SchemaObject } from '@quorumlite/feed'
-import { foldName, type SqlToken, tokenize, unquoteName } from '@quorumlite/wire'
+import { type SchemaObject, type TableChange, toPortableStatement } from '@quorumlite/feed'
+import { foldName, type SqlToken, tokenize, unquoteName, withoutChecks } from '@quorumlite/wire'
 import type { SchemaObjects } from '../protocol/messages.ts'
 
 /** Whether the device has the table with this name. */
@@ -29,17 +29,24 @@ export function visibleObjects(schema: readonly SchemaObject[], isSynced: IsSync
   const objects = schema.filter(({ table, sql }) => isSynced(table) && sql !== '')
   return {
     op: 'objects',
-    indexes: objects.filter(({ type }) => type === 'index').map(({ name, sql }) => ({ name, sql })),
+    indexes: objects
+      .filter(({ type }) => type === 'index')
+      .map(({ name, sql }) => ({ name, sql: toPortableStatement(sql) })),
     triggers: objects
       .filter(({ type, sql }) => type === 'trigger' && tablesInTrigger(sql).every(isSynced))
-      .map(({ sql }) => sql)
+      .map(({ sql }) => toPortableStatement(sql))
       .filter((sql) => !lackingFunction(sql)),
   }
 }
 
 /** Returns a CREATE TABLE or an ALTER TABLE without the constraints that only the server can check. */
-export function toDeviceDefinition(sql: string, isSynced: IsSynced): string {
-  return withoutLackingChecks(withoutHiddenKeys(sql, isSynced))
+export function toDeviceDefinition(
+  sql: string,
+  isSynced: IsSynced,
+  tables?: readonly TableChange[],
+): string {
+  const portable = toPortableStatement(withoutHiddenKeys(sql, isSynced), tables)
+  return withoutChecks(portable, (check) => lackingFunction(check) !== undefined)
 }
 
 /** Returns the first function that an SQL text calls, and that devices lack. */
@@ -51,24 +58,6 @@ export function lackingFunction(sql: string): string | undefined {
     if (words[i + 1] !== '(') return word === 'regexp' && !BEFORE_NAME.test(words[i - 1]!)
     return word !== 'vector' || !/^\d/.test(words[i + 2]!)
   })
-}
-
-function withoutLackingChecks(sql: string): string {
-  let [result, copied, depth] = ['', 0, 0]
-  let check: { readonly start: number; readonly depth: number } | undefined
-  for (const token of codeOf(sql)) {
-    const word = wordOf(token)
-    if (word === 'check') check = { start: token.start, depth }
-    if (word === '(') depth++
-    if (word !== ')' || --depth !== check?.depth) continue
-    const text = sql.slice(check.start, token.start + 1)
-    if (lackingFunction(text)) {
-      result += `${sql.slice(copied, check.start)}check (1)`
-      copied = token.start + 1
-    }
-    check = undefined
-  }
-  return result + sql.slice(copied)
 }
 
 /**

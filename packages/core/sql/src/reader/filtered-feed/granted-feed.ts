@@ -80,7 +80,10 @@ export function narrowTable(
       kind && (kind === 'virtual' || kinds.get(name)) ? [name, type, kind] : [name, type],
     )
   const key = table.key.map((i) => columns.findIndex(([name]) => name === table.columns[i]![0]))
-  return columns.length < kinds.size || key.includes(-1) ? undefined : { ...table, columns, key }
+  if (columns.length < kinds.size || key.includes(-1)) return undefined
+  const { types: all = [], ...rest } = table
+  const types = all.filter(([name]) => kinds.has(name))
+  return { ...rest, columns, key, ...(types.length > 0 && { types }) }
 }
 
 function describe(
