@@ -1,8 +1,17 @@
 // Finds the one DuckDB type that holds all values of a column exactly.
 
 import { QuorumliteError, quoteName, quoteText } from '@quorumlite/wire'
-import { type FieldType, SQL_TYPES } from './column-types.ts'
+import {
+  DECIMAL_DIGITS_MAX,
+  type FieldType,
+  OPEN_DECIMAL,
+  plainTypeOf,
+  type PlainType,
+  sqlTypeOf,
+  widestDecimal,
+} from './column-types.ts'
 import type { DuckDBSchema } from './duckdb-connection.ts'
+import { scaleSql } from './rich-values.ts'
 import {
   type ColumnLayout,
   fieldsOf,
@@ -18,7 +27,7 @@ export interface MixedTable {
   readonly tenantColumn: string | undefined
 }
 
-const VALUES: Readonly<Record<FieldType, string>> = {
+const VALUES: Readonly<Record<PlainType, string>> = {
   integer: 'an integer',
   real: 'a floating-point number',
   text: 'text',
@@ -28,7 +37,8 @@ const VALUES: Readonly<Record<FieldType, string>> = {
 
 /**
  * Returns the column with a single field that holds all of its values, or undefined if there is no
- * such type. A column with a declared type changes only from one numeric type to the other.
+ * such type. A column with a declared type changes only from one numeric type to the other, or
+ * to another scale if it is an open decimal.
  */
 export async function withExactType(
   table: MixedTable,
@@ -38,6 +48,7 @@ export async function withExactType(
   const others = column.otherTypes.filter((it) =>
     column.isDeclared ? isNumeric && (it === 'integer' || it === 'real') : it !== 'bytes',
   )
+  if (column.declaredAs === OPEN_DECIMAL) others.push(await findScale(table, column))
   for (const type of [column.type!, ...others]) {
     if (await findMisfit(table, column, type)) continue
     const declaredAs = column.isDeclared ? (column.declaredAs ?? column.type!) : type
@@ -61,7 +72,7 @@ export async function findMismatch(
   if (!misfit) return undefined
   const message =
     `column ${quoteName(column.name)} of table ${quoteName(table.layout.name)} contains ` +
-    `${VALUES[misfit]}, which its DuckDB type ${SQL_TYPES[column.type!]} cannot hold exactly`
+    `${VALUES[plainTypeOf(misfit)]}, which its DuckDB type ${sqlTypeOf(column.type!)} cannot hold exactly`
   const hint =
     'Correct the values in the source (SQLite finds them with typeof()), or set `mixedTypes: true` to store them in extra columns. ' +
     "If a migration has changed the column's type in every database, drop the table in DuckDB to have it copied again."
@@ -72,6 +83,20 @@ export async function findMismatch(
 export function wasMixed(earlier: TableLayout | undefined, column: ColumnLayout): boolean {
   const old = earlier && findColumn(earlier, column.name)
   return old?.type === column.type && old.otherTypes.length > 0
+}
+
+/** Returns the decimal type with the smallest scale that keeps all digits after the point. */
+async function findScale(
+  { schema, layout, tenantColumn }: MixedTable,
+  column: ColumnLayout,
+): Promise<FieldType> {
+  const scales = fieldsOf(layout, tenantColumn)
+    .filter((field) => field.column === column)
+    .map(({ name }) => `max(${scaleSql(quoteName(name))})`)
+  const [row] = await schema.run<bigint[]>(
+    `select greatest(0, ${scales.join()}) from ${schema.pathOf(layout.name)}`,
+  )
+  return widestDecimal(Math.min(Number(row![0]), DECIMAL_DIGITS_MAX))
 }
 
 /** Returns the type of a value that a field of type `target` cannot hold. */

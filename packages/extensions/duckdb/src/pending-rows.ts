@@ -6,7 +6,8 @@ import type { Row } from '@quorumlite/client'
 import { identityOf, type RowChange, type TableInfo } from '@quorumlite/feed'
 import { foldName, type SqlValue } from '@quorumlite/wire'
 import type { DuckDBAppenderLike } from './duckdb-connection.ts'
-import type { FieldType } from './column-types.ts'
+import { type FieldType, isRich } from './column-types.ts'
+import { toRichText } from './rich-values.ts'
 import { type Field, fieldTypeOf, type TableLayout, withTypes } from './table-layout.ts'
 
 interface PendingRow {
@@ -145,6 +146,10 @@ function valueOf(row: Row | undefined, name: string | undefined): SqlValue {
 }
 
 function appendValue(appender: DuckDBAppenderLike, field: Field, value: SqlValue): void {
+  if (isRich(field.type)) {
+    const text = value === null ? undefined : toRichText(value, field.type)
+    return text === undefined ? appender.appendNull() : appender.appendVarchar(text)
+  }
   const type = value === null ? undefined : fieldTypeOf(value, field.column.type)
   if (type === 'bytes' && field.type === 'text')
     appender.appendVarchar(Buffer.from(value as Uint8Array).toString())

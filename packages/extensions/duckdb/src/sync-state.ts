@@ -122,6 +122,10 @@ export class SyncState {
     return [...(this.#shapeCounts.get(table)?.keys() ?? [])].map((json) => JSON.parse(json))
   }
 
+  hasShape(database: string, table: string, shape: TableShape): boolean {
+    return this.#shapes.get(database)?.get(table) === JSON.stringify(shape)
+  }
+
   setShape(database: string, table: string, shape: TableShape | undefined): void {
     const shapes = this.#shapes.get(database) ?? new Map<string, string>()
     const counts = this.#shapeCounts.get(table) ?? new Map<string, number>()

@@ -8,7 +8,19 @@
 
 import { InvalidText, type TableInfo } from '@quorumlite/feed'
 import { foldName, quoteName, type SqlValue, toHex } from '@quorumlite/wire'
-import { declaredType, type FieldType, SQL_TYPES } from './column-types.ts'
+import {
+  declaredType,
+  definitionOf,
+  type FieldType,
+  FIRST_SCALE,
+  isDecimal,
+  isRich,
+  OPEN_DECIMAL,
+  plainTypeOf,
+  sqlTypeOf,
+  widestDecimal,
+} from './column-types.ts'
+import { toPlainSql, toRichSql, toRichText } from './rich-values.ts'
 
 /**
  * The columns of a table in one database. A type is null if the declaration does not tell what is
@@ -33,7 +45,7 @@ export interface ColumnLayout {
    */
   readonly type: FieldType | null
   readonly isDeclared: boolean
-  /** The declared type, if the values have required the other numeric type. */
+  /** The declared type, if the values have required the other numeric type, or decide the scale. */
   readonly declaredAs?: FieldType
   readonly otherTypes: readonly FieldType[]
 }
@@ -56,7 +68,7 @@ const EXACT_MAX = Number.MAX_SAFE_INTEGER
 
 export function shapeOf({ name, columns }: TableInfo): TableShape {
   const stored = columns.filter(({ generated }) => generated !== 'virtual')
-  return { name, columns: stored.map((column) => [column.name, declaredType(column.type)]) }
+  return { name, columns: stored.map((column) => [column.name, declaredType(column)]) }
 }
 
 /**
@@ -73,19 +85,33 @@ export function layoutFor(
     if (type) column.types.push(type)
     declared.set(foldName(name), column)
   }
-  const columns = [...declared.values()].map(({ name, types }): ColumnLayout => {
+  const columns = [...declared.values()].map(({ name, types: all }): ColumnLayout => {
+    const types = agreeOn(all)
     const old = present && findColumn(present, name)
     if (old?.declaredAs && types.length > 0 && types.every((it) => it === old.declaredAs))
       return { ...old, name }
-    const kept = old?.type && (types.length === 0 || types.includes(old.type)) ? old.type : types[0]
+    if (types[0] === OPEN_DECIMAL) {
+      const type = widestDecimal(FIRST_SCALE)
+      return { name, type, isDeclared: true, declaredAs: OPEN_DECIMAL, otherTypes: [] }
+    }
+    const former = old?.type && (types.includes(old.type) ? old.type : plainTypeOf(old.type))
+    const kept = former && (types.length === 0 || types.includes(former)) ? former : types[0]
     const type = kept === 'integer' && types.includes('real') ? 'real' : (kept ?? null)
-    const otherTypes = old?.otherTypes.filter((other) => other !== type) ?? []
+    const isRetyped = isRich(type) && type !== old?.type
+    const otherTypes = old?.otherTypes.filter((other) => other !== type && !isRetyped) ?? []
     return { name, type, isDeclared: types.length > 0, otherTypes }
   })
   // A name that is empty, which DuckDB refuses, or that of one of the sync's own tables gets `_`
   // appended. So does every name that the result could collide with.
   const { name } = shapes[0]!
   return { name: /^(_quorumlite_(cursors|layout))?_*$/i.test(name) ? `${name}_` : name, columns }
+}
+
+/** A column is a decimal or a time only if all databases declare it as one, and times must agree. */
+function agreeOn(types: readonly FieldType[]): readonly FieldType[] {
+  if (types.every((it) => it === types[0])) return types
+  const areDecimals = types.every((it) => isRich(it) && isDecimal(definitionOf(it)))
+  return areDecimals ? [OPEN_DECIMAL] : types.map(plainTypeOf)
 }
 
 /** Whether any column has more than one field. */
@@ -124,6 +150,7 @@ export function fieldsOf({ columns }: TableLayout, tenantColumn: string | undefi
  * into the column's main field only if it can be converted exactly.
  */
 export function fieldTypeOf(value: NonNullable<SqlValue>, type: FieldType | null): FieldType {
+  if (isRich(type) && toRichText(value, type) !== undefined) return type
   if (typeof value === 'string') return 'text'
   if (typeof value === 'number')
     return type === 'integer' && Number.isSafeInteger(value) ? 'integer' : 'real'
@@ -145,8 +172,9 @@ export function withTypes(column: ColumnLayout, types: readonly FieldType[]): Co
 /** Returns the SQL literals that store a value in the fields of a column of the given type. */
 export function literalsOf(value: NonNullable<SqlValue>, column: FieldType | null): FieldSources {
   const type = fieldTypeOf(value, column)
+  if (isRich(type)) return { [type]: `'${toRichText(value, type)}'::${sqlTypeOf(type)}` }
   if (typeof value === 'number' || typeof value === 'bigint')
-    return { [type]: `'${value}'::${SQL_TYPES[type]}` }
+    return { [type]: `'${value}'::${sqlTypeOf(type)}` }
   const blob = (bytes: Uint8Array): string => `unhex('${toHex(bytes)}')`
   if (type === 'blob') return { blob: blob(value as Uint8Array) }
   const text = `decode(${blob(Buffer.from(Buffer.from(value).toString()))})`
@@ -155,7 +183,7 @@ export function literalsOf(value: NonNullable<SqlValue>, column: FieldType | nul
 
 /**
  * Returns SQL that reads a column's values from its fields, to store them in a column of type
- * `target`. Numbers move between fields by the rules of `fieldTypeOf`.
+ * `target`. Values move between fields by the rules of `fieldTypeOf`.
  */
 export function sourcesOf(
   fields: readonly Field[],
@@ -166,9 +194,20 @@ export function sourcesOf(
   if (!column?.type) return sources
   for (const field of fields)
     if (field.column === column) sources[field.type] = quoteName(field.name)
+  const add = (type: FieldType, sql: string): void =>
+    void (sources[type] = sources[type] ? `coalesce(${sources[type]}, ${sql})` : sql)
+  if (isRich(column.type) && column.type !== target) {
+    add(plainTypeOf(column.type), toPlainSql(sources[column.type]!, column.type))
+    delete sources[column.type]
+  }
+  for (const from of ['text', 'integer', 'real'] as const) {
+    const converted = isRich(target) && sources[from] && toRichSql(sources[from], from, target)
+    if (!converted) continue
+    add(target, converted)
+    sources[from] = `case when (${converted}) is null then ${sources[from]} end`
+  }
   const move = (from: 'integer' | 'real', to: 'integer' | 'real', isExact: string): void => {
-    const converted = `case when ${isExact} then ${sources[from]}::${SQL_TYPES[to]} end`
-    sources[to] = sources[to] ? `coalesce(${sources[to]}, ${converted})` : converted
+    add(to, `case when ${isExact} then ${sources[from]}::${sqlTypeOf(to)} end`)
     sources[from] = `case when not (${isExact}) then ${sources[from]} end`
   }
   const { integer, real } = sources

@@ -16,7 +16,7 @@ import type { DuckDBSchema } from './duckdb-connection.ts'
 import { findMismatch, wasMixed, withExactType } from './exact-types.ts'
 import { PendingRows, sizeOf } from './pending-rows.ts'
 import { type SyncState, TABLE_COMMENT } from './sync-state.ts'
-import { type FieldType, SQL_TYPES } from './column-types.ts'
+import { type FieldType, sqlTypeOf } from './column-types.ts'
 import {
   type ColumnLayout,
   type Field,
@@ -68,6 +68,7 @@ export class TableWriter {
   readonly #emptied = new Set<string>()
   /** The layouts that this transaction has replaced, by case-folded table name. */
   readonly #replaced = new Map<string, TableLayout | undefined>()
+  readonly #checked = new WeakSet<TableInfo>()
 
   constructor(schema: DuckDBSchema, state: SyncState, tenantColumn: string | undefined) {
     this.#schema = schema
@@ -83,6 +84,9 @@ export class TableWriter {
           const table = foldName(change.table)
           last = { table: change.tableInfo, rows: this.#pendingOf(table) }
           this.#emptied.delete(`${database}/${table}`)
+          if (!this.#checked.has(change.tableInfo)) {
+            await this.#adoptTypes(database, change.tableInfo)
+          }
         }
         last.rows.add(database, change)
         this.#pendingBytes += sizeOf(change)
@@ -130,6 +134,16 @@ export class TableWriter {
       await this.#setLayout(table, { ...layout, columns })
     }
     return undefined
+  }
+
+  /** A copy that an earlier release has made lacks the column types, although no statement added them. */
+  async #adoptTypes(database: string, info: TableInfo): Promise<void> {
+    this.#checked.add(info)
+    if (!info.columns.some(({ columnType }) => columnType)) return
+    const [table, shape] = [foldName(info.name), shapeOf(info)]
+    if (this.#state.hasShape(database, table, shape)) return
+    this.#state.setShape(database, table, shape)
+    await this.#fitShapes(table)
   }
 
   async #reset(database: string, tables: readonly TableInfo[]): Promise<void> {
@@ -244,7 +258,7 @@ export class TableWriter {
     } else {
       if (!old) await this.#state.checkFree(layout.name)
       const columns = this.#fieldsOf(layout).map(
-        (it) => `${quoteName(it.name)} ${SQL_TYPES[it.type]}`,
+        (it) => `${quoteName(it.name)} ${sqlTypeOf(it.type)}`,
       )
       if (this.#tenantColumn) columns.unshift(`${quoteName(this.#tenantColumn)} VARCHAR`)
       await this.#schema.run(
@@ -258,7 +272,7 @@ export class TableWriter {
       if (old && findColumn(old, column.name)?.otherTypes.includes(type)) continue
       const values = type === 'bytes' ? 'text that is not valid UTF-8' : `${type} values`
       this.warnings.push(
-        `column ${quoteName(column.name)} in table ${quoteName(layout.name)} is ${SQL_TYPES[column.type!]} in DuckDB, but the source contains ${values}: see column ${quoteName(name)}`,
+        `column ${quoteName(column.name)} in table ${quoteName(layout.name)} is ${sqlTypeOf(column.type!)} in DuckDB, but the source contains ${values}: see column ${quoteName(name)}`,
       )
     }
   }
@@ -310,7 +324,7 @@ export class TableWriter {
   #select(layout: TableLayout, rows: StoredRows): string {
     const values = this.#fieldsOf(layout).map(({ name, type, column }) => {
       const source = this.#sourcesOf(column, rows)[type] ?? 'null'
-      return `(${source})::${SQL_TYPES[type]} as ${quoteName(name)}`
+      return `(${source})::${sqlTypeOf(type)} as ${quoteName(name)}`
     })
     if (this.#tenantColumn) values.unshift(quoteName(this.#tenantColumn))
     return `select ${values.join()}, ${KEY_COLUMN} from ${rows.path}`
