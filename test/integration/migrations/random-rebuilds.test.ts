@@ -35,15 +35,17 @@ function drawRebuild(seed: number) {
   const email = oneOf('email', 'email', 'address', undefined)
   const price = oneOf('price', 'amount')
   const nextUnique = omits() ? 'none' : oneOf('inline', 'index')
+  const priceType = omits() ? oneOf('real', strict ? 'real' : 'numeric') : 'text collate decimal'
+  const priceValue = oneOf('price', 'coalesce(price, 0)')
   const columns = `(id ${id}, ${email ? `${email} text ${nextUnique === 'inline' ? 'unique' : ''},` : ''}
-    ${price} ${omits() ? oneOf('real', strict ? 'real' : 'numeric') : 'text collate decimal'}, body text not null)
+    ${price} ${priceType}, body text not null)
     ${omits() ? '' : strict}`
   const rowid = id.startsWith('text') && !omits() ? ['rowid'] : []
   const into = [...rowid, 'id', email ?? [], price, 'body'].flat().join()
   const values = [
     'id',
     email ? oneOf('email', ...(email === 'email' ? ['lower(email)'] : [])) : [],
-    oneOf('price', 'coalesce(price, 0)'),
+    priceValue,
     'body',
   ].flat()
   const fill = (target: string, source: string, key = 'rowid') => {
@@ -89,6 +91,7 @@ function drawRebuild(seed: number) {
     refills && "insert into f (f) values ('rebuild')",
   ].filter((it) => typeof it === 'string')
 
+  const isPriceKept = price === 'price' || priceValue === 'price'
   /** Tries the rebuilt table out. */
   const findLosses = (db: DatabaseSync): string[] => {
     const has = (sql: string) => db.prepare(sql).all().length > 0
@@ -104,6 +107,7 @@ function drawRebuild(seed: number) {
     return [
       hasTrigger && trigger !== 'drop' && !has('select 1 from log') && 'trigger noted',
       unique !== 'none' && email && !dropsIndex && has('select 1 from t where id = 9') && '(email)',
+      isPriceKept && !priceType.includes('decimal') && 'the type',
       hadRows && !has(`select 1 from t where cast(${price} as text) = '${PRICE}'`) && 'digits',
       hadRows && !isFound && 'rowids',
       strict !== '' && !has("select 1 from pragma_table_list('t') where strict") && 'STRICT',
@@ -164,7 +168,7 @@ test.each(seeds(scaled(80, { nightly: 3000 })))(
       if (!restoresLater || losses.length > 0) expect(Boolean(error), story).toBe(losses.length > 0)
       if (error) return expect(error, story).toMatchObject({ code: 'STATEMENT_REFUSED' })
     } else if (losses.length > 0) {
-      const named = ['trigger noted', '(email)', 'digits', 'rowids', 'STRICT']
+      const named = ['trigger noted', '(email)', 'the type', 'digits', 'rowids', 'STRICT']
       expect(
         named.filter((it) => error?.message.includes(it)),
         story,

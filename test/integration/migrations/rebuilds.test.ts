@@ -25,6 +25,10 @@ const run = (...scripts) =>
       { baseline: 'none' },
     ),
   )
+const runAllowingLoss = (sql) =>
+  on.run(
+    migrate(on.db, [{ name: '1', sql }], { baseline: 'none', overrides: { 1: ['allow-loss'] } }),
+  )
 const prices = async () => (await on.rows('select price from T')).flat()
 const nextId = async () =>
   (await on.execute('insert into T default values returning id')).rows[0].id
@@ -50,13 +54,36 @@ describe.each(Object.entries(REBUILDS))('a rebuild that %s', (_, rebuild) => {
       message: expect.stringMatching(/^migration 1 failed.*column price/),
     })
     expect(await prices()).toEqual([LONG, '12.50'])
-    await run(`${/UPDATE .*/.exec(error.hint)[0]}; ${rebuild(type)}`)
+    await runAllowingLoss(rebuild(type))
     expect(await prices()).toEqual([Number(LONG), 12.5])
+  })
+
+  test.each([
+    ['real', 'decimal(12,2)'],
+    ['text', 'timestamptz'],
+    ['integer', 'date epoch-ms'],
+  ])('cannot drop the type of a %s %s, even without rows', async (storage, type) => {
+    const declared = `${storage.toUpperCase()} CONSTRAINT "type ${type}"`
+    await on.execute(`drop table T; create table T ${columns(declared)}`)
+    await expect(run(rebuild(storage))).rejects.toMatchObject({
+      message: expect.stringContaining(`the type ${type} of column price`),
+      hint: expect.stringContaining(`Declare price as ${declared}.`),
+    })
+    await run(rebuild(declared))
   })
 })
 
+test('a decimal can get another type, but cannot pass through a numeric column', async () => {
+  const through = REBUILDS['copies the rows back'](DECIMAL).replace(
+    'saved as select * from T',
+    `saved ${columns('numeric')}; insert into saved select * from T`,
+  )
+  await expect(run(through)).rejects.toThrow('digits of the decimals in column price')
+  await run(REBUILDS['renames its copy']('real constraint "type decimal(12,2)"'))
+})
+
 test('an empty table keeps its counter', async () => {
-  await run(`delete from T; ${REBUILDS['renames its copy']('numeric')}`)
+  await run(`delete from T; ${REBUILDS['renames its copy'](DECIMAL)}`)
   expect(await nextId()).toBe(4)
 })
 
@@ -70,10 +97,10 @@ test('a column without the collation can become numeric', async () => {
   expect(await on.rows('select note from T')).toEqual([[1.1], [null]])
 })
 
-test('an expression may compute other numbers from decimals', async () => {
-  await run(`create table new_t ${columns('integer')};
+test('an expression may compute other numbers from decimals, under a new name', async () => {
+  await run(`create table new_t ${columns('integer').replace('price', 'cents')};
     insert into new_t select id, round(price * 100), note from T; drop table T; alter table new_t rename to T`)
-  expect(await prices()).toEqual([12345612, 1250])
+  expect(await on.rows('select cents from T')).toEqual([[12345612], [1250]])
 })
 
 test('the counter is carried over before the next statement inserts a row', async () => {

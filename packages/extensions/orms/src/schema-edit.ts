@@ -8,6 +8,7 @@ import {
   overridesPragma,
   quoteName,
   quoteText,
+  readTypedColumns,
   type SqlParameters,
 } from '@quorumlite/wire'
 
@@ -80,12 +81,11 @@ async function replaceTable(query: Query, name: string, definition: string): Pro
   )
     await query(`DELETE FROM sqlite_sequence WHERE name = ${quoteText(name)};
       UPDATE sqlite_sequence SET name = ${quoteText(name)} WHERE name = '${FORMER}'`)
-  // The edit itself names the constraints that go. It would not change any value, as a copy can.
-  const hasDecimals = await query(
-    `SELECT 1 FROM main.sqlite_schema WHERE name = '${FORMER}' AND sql LIKE '%collate%decimal%'`,
+  // The edit itself names the constraints that go. Without its type, a column could lose digits.
+  const [former] = await query<{ sql: string }>(
+    `SELECT sql FROM main.sqlite_schema WHERE name = '${FORMER}'`,
   )
-  await query(
-    `${hasDecimals.length > 0 ? '' : `${overridesPragma(['allow-loss'])};`} DROP TABLE ${FORMER}`,
-  )
+  const keepsTypes = readTypedColumns(former!.sql).isSubsetOf(readTypedColumns(definition))
+  await query(`${keepsTypes ? `${overridesPragma(['allow-loss'])};` : ''} DROP TABLE ${FORMER}`)
   for (const { sql } of dependents) await query(allowingQuotedStrings(sql))
 }

@@ -1,8 +1,16 @@
 // Compares a table with its copy. Each row of the table in
 // docs/reference/pragmas.md#rebuilds is one function here.
 
+import { isDeepStrictEqual } from 'node:util'
 import type { Connection } from '@quorumlite/sqlite'
-import { firstTokens, foldName, quoteName, unquoteName } from '@quorumlite/wire'
+import {
+  declareColumnType,
+  firstTokens,
+  foldName,
+  printColumnType,
+  quoteName,
+  unquoteName,
+} from '@quorumlite/wire'
 import { type DecimalColumn, hasLostDigits } from './decimal-digits.ts'
 import { type IndexedRowids, keepsRowids } from './indexed-rowids.ts'
 import { createStandIn } from './stand-in-index.ts'
@@ -34,8 +42,6 @@ export interface Rebuild {
 export interface Loss {
   readonly what: string
   readonly remedy: string
-  /** A statement that changes the values on purpose, after which nothing more is lost. */
-  readonly conversion?: string
   /** A statement that prevents the loss. */
   readonly standIn?: string
 }
@@ -46,6 +52,7 @@ export function findLosses(connection: Connection, rebuild: Rebuild): Loss[] {
   return [
     ...lostTriggers(rebuild),
     ...lostUniqueness(connection, rebuild),
+    ...lostTypes(rebuild),
     ...lostDigits(connection, rebuild),
     ...lostRowids(connection, rebuild),
     ...lostStrictness(rebuild),
@@ -100,22 +107,35 @@ function lostUniqueness(connection: Connection, rebuild: Rebuild): Loss[] {
   })
 }
 
+/** Declaring another type is a change on purpose. A boolean's type has no effect that could be lost. */
+function lostTypes(rebuild: Rebuild): Loss[] {
+  return rebuild.before.columns.flatMap(({ name, columnType }) => {
+    if (!rebuild.hasConstraints || !columnType || columnType.kind === 'boolean') return []
+    const successors = successorsOf(rebuild, name)
+    if (successors.length === 0 || successors.some((it) => it.columnType)) return []
+    return {
+      what: `the type ${printColumnType(columnType)} of column ${name}`,
+      remedy: `Declare ${successors[0]!.name} as ${declareColumnType(columnType)}.`,
+    }
+  })
+}
+
 function lostDigits(connection: Connection, { before, after, links }: Rebuild): Loss[] {
   return before.decimals.flatMap((decimal) => {
+    const type = before.columns.find(({ name }) => name === decimal.name)!.columnType!
     const received = links.filter(({ source }) => source === decimal.name)
     const keeps = ({ column, isUnchanged }: Rebuild['links'][number]): boolean => {
       const receiver = after.columns.find(({ name }) => name === column)
-      return !receiver || !hasLostDigits(connection, decimal, after.name, receiver, isUnchanged)
+      // Another type rounds on purpose.
+      if (!receiver || (receiver.columnType && !isDeepStrictEqual(receiver.columnType, type)))
+        return true
+      return !hasLostDigits(connection, decimal, after.name, receiver, isUnchanged)
     }
     // Nothing is lost if a rounded column is added beside the exact one.
     if (received.every(keeps) || received.some((it) => it.isUnchanged && keeps(it))) return []
-    const [table, column] = [quoteName(before.name), quoteName(decimal.name)]
-    const type = decimal.changesAsNumeric ? 'NUMERIC' : 'REAL'
     return {
       what: `digits of the decimals in column ${decimal.name}`,
-      remedy:
-        'Declare the column as TEXT COLLATE decimal. With Drizzle, use a customType with that dataType.',
-      conversion: `UPDATE ${table} SET ${column} = CAST(CAST(${column} AS ${type}) AS NUMERIC)`,
+      remedy: `Copy ${decimal.name} only into TEXT columns, such as ${declareColumnType(type)}.`,
     }
   })
 }

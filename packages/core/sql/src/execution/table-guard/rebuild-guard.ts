@@ -333,12 +333,10 @@ function refuseLosses(compared: readonly Compared[], ...advice: string[]): void 
   })
   const all = lossy.flatMap(({ losses }) => losses)
   const remedies = new Set(all.map(({ remedy }) => remedy))
-  const conversions = [...new Set(all.flatMap(({ conversion }) => conversion ?? []))].join('; ')
   const hint = [
     ...advice,
     shorten([...remedies].join(' ')),
     `To accept the loss, ${overrideAdvice('allow-loss')}.`,
-    conversions && shorten(`To convert the decimals on purpose, first run: ${conversions}`),
   ]
   const message = sentences.join('; ')
   throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: hint.join(' ').trimEnd() })

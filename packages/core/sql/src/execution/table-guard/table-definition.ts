@@ -3,8 +3,10 @@
 
 import type { Connection } from '@quorumlite/sqlite'
 import {
+  type ColumnType,
   firstTokens,
   foldName,
+  readColumnTypes,
   splitDefinition,
   type SqlToken,
   unquoteName,
@@ -25,6 +27,7 @@ export interface TableDefinition {
 export interface Column {
   readonly name: string
   readonly type: string
+  readonly columnType: ColumnType | undefined
   readonly isPrimary: boolean
   readonly isGenerated: boolean
   readonly hasDefault: boolean
@@ -68,9 +71,11 @@ export function readDefinition(connection: Connection, table: string): TableDefi
   const { name, sql } = own
   const { items, tail } = splitDefinition(sql)
   const rows = connection.cached(COLUMNS).all([table])
+  const types = new Map([...readColumnTypes(sql)].map(([it, type]) => [foldName(it), type]))
   const columns = rows.map(([column, type, hidden, hasDefault, pk], i) => ({
     name: String(column),
     type: String(type),
+    columnType: types.get(String(column)),
     isPrimary: pk !== 0,
     isGenerated: hidden !== 0,
     hasDefault: hasDefault === 1,
