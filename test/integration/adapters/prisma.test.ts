@@ -27,3 +27,29 @@ test('a transaction commits the rows of a released savepoint, but not those that
     await tx.commit()
     expect(await db.query('select n from t')).toEqual([{ n: 1 }])
   }))
+
+test('long decimals and times of day are bound as text only for columns with such a type', () =>
+  run(async ({ db }) => {
+    const adapter = await new PrismaQuorumlite(db, { timestampFormat: 'unixepoch-ms' }).connect()
+    await adapter.executeScript(`create table t (plain DECIMAL, exact text constraint "type decimal",
+      at DATETIME, opens text constraint "type time")`)
+    const long = '1234567890.123456789012'
+    const send = (sql: string, ...args: (string | Date)[]) =>
+      adapter.queryRaw({
+        sql: sql.replaceAll(/\bt\b/g, '`main`.`t`'),
+        args,
+        argTypes: args.map((it) => ({
+          scalarType: typeof it === 'string' ? 'decimal' : 'datetime',
+          arity: 'scalar',
+        })),
+      })
+    const row = [long, long, new Date(34_200_000), new Date(34_200_000)]
+    const insert = 'INSERT INTO t (`plain`, `exact`, `at`, `opens`) VALUES (?,?,?,?), (?,?,?,?)'
+    await send(insert, ...row, ...row)
+    expect(await db.query('select distinct plain, exact, at, time(opens) as opens from t')).toEqual(
+      [{ plain: Number(long), exact: long, at: 34_200_000, opens: '09:30:00' }],
+    )
+    const grouped = 'SELECT COUNT(*) FROM t WHERE t.`exact` IN (?,?) HAVING SUM(t.`plain`) > ?'
+    expect((await send(grouped, '1', long, long)).rows).toEqual([[2]])
+    expect((await send('select count(*) from T where exact = ?', long)).rows).toEqual([[2]])
+  }))

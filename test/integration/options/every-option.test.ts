@@ -18,6 +18,7 @@ const UNPROBED = [
   /^(ChangesetTarget|DuckDB\w+Like|Gateway(Archive|Logger)|ImportFile|PrismaQuorumlite|QuorumliteDialect|Real|Sql(Aggregate|Function)|WorkerHandle)\./,
   // They follow the API of another project, or of the language.
   /^(Sqlite3\w+|WaSqliteApi)\.|^(Gateway|SyncHandler)\.(fetch|listener|upgrade)$|^QuorumliteDatabase\.batch$|^new \w+Error$/,
+  /^(date|numeric|time|timestamp)$/,
   // It runs only in a browser's worker, and has the check of `openSynced`.
   /^serveSynced$/,
 ]

@@ -26,6 +26,7 @@ import {
 } from '../shared/run-statement.ts'
 import { throwForPrisma } from './errors.ts'
 import { observeOperations, recordOutcome } from './operation-outcomes.ts'
+import { findExactArguments, keepTyped } from './typed-parameters.ts'
 import { type TimestampFormat, toParameter, toResultSet } from './values.ts'
 
 /** Options for `PrismaQuorumlite`. They apply to every query on the Prisma client. */
@@ -124,7 +125,8 @@ class Queryable<Target extends Database | OpenTransaction> implements SqlQueryab
     return false
   }
 
-  #run({ sql, args, argTypes }: SqlQuery): Promise<RunResult<SqlValue[]>> {
+  async #run(query: SqlQuery): Promise<RunResult<SqlValue[]>> {
+    const { sql, args, argTypes } = query
     if (this.settings.options.readOnly && mayWrite(parseSql(sql)))
       throwForPrisma(new QuorumliteError('STATEMENT_REFUSED', 'this Prisma client is read-only'))
     const params = args.map((arg, i) =>
@@ -132,6 +134,15 @@ class Queryable<Target extends Database | OpenTransaction> implements SqlQueryab
     )
     // A PRAGMA that only reads also goes through `execute`, which rejects `readOnly`.
     const options = { ...this.settings.options, readOnly: false, values: true, columnTypes: true }
+    const exact = findExactArguments(query, this.settings.timestampFormat)
+    if (exact.length > 0) {
+      const read = (text: string, names: string[]): Promise<[sql: string][]> =>
+        runStatement<[string]>(this.target, text, names, options).then(
+          ({ rows }) => rows,
+          throwForPrisma,
+        )
+      for (const { index, text } of await keepTyped(sql, exact, read)) params[index] = text
+    }
     const running = runStatement<SqlValue[]>(this.target, sql, params, options)
     observeOperations()
     return (this.commits(sql) ? recordOutcome(running) : running).catch(throwForPrisma)

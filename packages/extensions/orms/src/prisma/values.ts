@@ -71,7 +71,7 @@ export function toResultSet(
 }
 
 /** Prisma qualifies the tables of its models like this, which tells their queries from raw ones. */
-const MODEL_TABLE_PREFIX = '`main`.`'
+export const MODEL_TABLE_PREFIX = '`main`.`'
 
 const NAMES_OF_TYPES: readonly (readonly [ColumnType, ...string[]])[] = [
   [ColumnTypeEnum.Int32, 'INTEGER', 'INT', 'INT2', 'TINYINT', 'SMALLINT', 'MEDIUMINT', 'SERIAL'],
