@@ -1,4 +1,4 @@
-import { quoteText } from '@quorumlite/wire/browser'
+import { type ColumnType, quoteText, toStoredValue } from '@quorumlite/wire/browser'
 
 /** A value of SQLite. An INTEGER is a bigint and a REAL a number, so that both stay exact. */
 export type Value = null | bigint | number | string | Uint8Array
@@ -126,6 +126,20 @@ export function parseEdit(
     typeof value === 'number' && (!/[.e]/i.test(text) || digitsOf(text) !== digitsOf(String(value)))
   const losesPrefix = !isForNumbers && LOOKS_LIKE_CODE.test(text)
   return isRounded || losesPrefix || conversionOf(declaredType, value) ? undefined : value
+}
+
+/**
+ * Like `parseEdit`, for a column with a decimal or time type. Returns what the column would store, so
+ * that the grid shows a rounded value before it is saved.
+ */
+export function parseTypedEdit(type: ColumnType, text: string): Value | undefined {
+  if (/^(null)?$/i.test(text.trim())) return null
+  try {
+    const stored = toStoredValue(type, text)
+    return type.storage === 'INTEGER' ? BigInt(stored) : stored
+  } catch {
+    return undefined
+  }
 }
 
 /** Other types with numeric affinity, such as DATE and JSON, usually hold text. */

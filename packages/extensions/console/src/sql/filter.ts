@@ -2,9 +2,16 @@
 // meaningless result. A filter therefore compares numbers with numbers and text with text, and the
 // user is asked if the input and the column disagree.
 
-import { quoteName } from '@quorumlite/wire/browser'
+import { type ColumnType, quoteName } from '@quorumlite/wire/browser'
 import type { SqlClient, Statement } from '../api/sql-client.ts'
-import { affinityOf, parseAs, parseBlobLiteral, parseFor, type Value } from '../values.ts'
+import {
+  affinityOf,
+  parseAs,
+  parseBlobLiteral,
+  parseFor,
+  parseTypedEdit,
+  type Value,
+} from '../values.ts'
 import { toCaselessGlob } from './caseless-glob.ts'
 import { columnOf } from './row-conditions.ts'
 import type { Table } from './schema.ts'
@@ -43,6 +50,9 @@ const ORDER_SYMBOLS: Partial<Record<Operator, string>> = {
 export function operandOf({ columns }: Table, filter: Filter): Value | undefined {
   const { column, operator, text, value } = filter
   if (value !== undefined) return value
+  const { columnType } = columns[column]!
+  if (columnType && (ORDER_SYMBOLS[operator] || operator === '=' || operator === '≠'))
+    return ('unit' in columnType ? parseAs('integer', text) : undefined) ?? text.trim()
   if (ORDER_SYMBOLS[operator]) return parseBlobLiteral(text) ?? parseNumber(text) ?? text
   if (operator !== '=' && operator !== '≠') return undefined
   return parseBlobLiteral(text) ?? parseFor(columns[column]!.type, text)
@@ -55,7 +65,8 @@ export function operandOf({ columns }: Table, filter: Filter): Value | undefined
 export async function isUnclear(client: SqlClient, table: Table, filter: Filter): Promise<boolean> {
   const operand = operandOf(table, filter)
   if (operand === undefined || typeof operand === 'object') return false
-  const { name, type } = table.columns[filter.column]!
+  const { name, type, columnType } = table.columns[filter.column]!
+  if (columnType) return !isComparable(columnType, filter.text)
   const term = columnOf(name)
   const holds = async (condition: string): Promise<boolean> => {
     const sql = `select 1 from ${quoteName(table.name)} as t where ${condition} limit 1`
@@ -70,7 +81,7 @@ export async function isUnclear(client: SqlClient, table: Table, filter: Filter)
 
 export function toCondition(table: Table, filter: Filter): Statement {
   const { operator, text } = filter
-  const { name, type } = table.columns[filter.column]!
+  const { name, type, columnType } = table.columns[filter.column]!
   const term = columnOf(name)
   if (operator === 'is null' || operator === 'is not null') return { sql: `${term} ${operator}` }
   if (operator === 'contains' || operator === 'starts with') {
@@ -82,6 +93,11 @@ export function toCondition(table: Table, filter: Filter): Statement {
     return { sql: `${term} like ? escape '\\'`, args: [pattern] }
   }
   const value = operandOf(table, filter)!
+  // The column's type converts the value, or the statement fails.
+  if (columnType) {
+    const symbol = ORDER_SYMBOLS[operator] ?? (operator === '=' ? '=' : 'is not')
+    return { sql: `${term} ${symbol} ?`, args: [value] }
+  }
   // Both forms are compared, because a column without affinity may hold the number or its text.
   if (operator === '=') return { sql: `${term} in (?, ?)`, args: [value, text] }
   if (operator === '≠') return { sql: `coalesce(${term} not in (?, ?), 1)`, args: [value, text] }
@@ -101,6 +117,13 @@ export function toCondition(table: Table, filter: Filter): Statement {
  */
 function isNumeric(term: string): string {
   return `${term} <= cast(9e999 as numeric)`
+}
+
+/** Unlike a stored decimal, a compared one may have any number of digits. */
+function isComparable(type: ColumnType, text: string): boolean {
+  const isDecimal = type.kind === 'decimal' || type.kind === 'money'
+  const value = parseTypedEdit(isDecimal ? { kind: 'decimal', storage: 'TEXT' } : type, text)
+  return value !== undefined && value !== null
 }
 
 function parseNumber(text: string): Value | undefined {

@@ -1,3 +1,4 @@
+import { type ColumnType, readColumnTypes } from '@quorumlite/wire/browser'
 import type { SqlClient } from '../api/sql-client.ts'
 
 export interface TableEntry {
@@ -11,6 +12,8 @@ export interface Column {
   readonly name: string
   /** The declared type, which may be empty. */
   readonly type: string
+  /** The decimal or time type, if the column has one. */
+  readonly columnType?: ColumnType | undefined
   readonly notNull: boolean
   readonly defaultSql: string | null
   /**
@@ -77,12 +80,14 @@ export async function describeTable(
     read(`select sql from sqlite_schema where type = 'table' and name = ?`),
   ])
   const definition = (definitions[0]?.[0] ?? '') as string
+  const types = new Map([...readColumnTypes(definition)].filter(([, it]) => it.kind !== 'boolean'))
   const isKeyHidden = rows.some((row) => row[4] && !row[6])
   const columns = rows
     .filter((row) => row[6])
     .map(([name, type, notNull, defaultSql, keyPosition, hidden]) => ({
       name: name as string,
       type: type as string,
+      columnType: types.get(name as string),
       notNull: Boolean(notNull),
       defaultSql: defaultSql as string | null,
       keyPosition: Number(keyPosition),

@@ -10,7 +10,7 @@ import { type Table, typeForAffinity } from '../../sql/schema.ts'
 import type { StagedEdits } from '../../sql/staged-edits.ts'
 import { TableQuery } from '../../sql/table-query.ts'
 import { differs, isInexact, type TableRow } from '../../sql/table-row.ts'
-import { parseEdit, toText, type Value } from '../../values.ts'
+import { parseEdit, parseTypedEdit, toText, type Value } from '../../values.ts'
 import { Badge, Button, Switch } from '../../ui/controls.tsx'
 import { showDialog, showError, toast } from '../../ui/dialogs.tsx'
 import { formatCount, plural } from '../../ui/format.ts'
@@ -208,7 +208,9 @@ export function TableData(props: TableDataProps) {
       onDone={(text) => {
         setEditing(undefined)
         if (text === undefined) return
-        const value = parseEdit(declaredType, text, cell)
+        const value = column.columnType
+          ? parseTypedEdit(column.columnType, text)
+          : parseEdit(declaredType, text, cell)
         if (value !== undefined && edits.table === table) stage(value)
         else showDialog(<ValueDialog {...dialogProps} value={text} question={QUESTION} />)
       }}
