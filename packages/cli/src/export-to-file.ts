@@ -4,10 +4,13 @@ import { dirname } from 'node:path'
 import type { Database, ExportOptions } from '@quorumlite/client'
 import { syncDirectory, syncFile } from '@quorumlite/runtime'
 import { QuorumliteError, toFileError } from '@quorumlite/wire'
+import { makePortable } from './make-portable.ts'
 
 export interface ExportFileOptions extends ExportOptions {
   /** Replaces an existing file. */
   readonly replace?: boolean
+  /** Removes what other builds of SQLite lack for decimal and time columns. */
+  readonly portable?: boolean
   readonly onProgress?: (bytes: number, bytesTotal: number) => void
 }
 
@@ -28,7 +31,7 @@ export interface ExportedFile {
 export async function exportToFile(
   database: Database,
   file: string,
-  { replace, onProgress, ...options }: ExportFileOptions = {},
+  { replace, portable, onProgress, ...options }: ExportFileOptions = {},
 ): Promise<ExportedFile> {
   if (!replace && existsSync(file)) throw fileExists(file)
   const partial = `${file}.tmp`
@@ -52,6 +55,7 @@ export async function exportToFile(
         bytes += chunk.length
         onProgress?.(bytes, bytesTotal)
       }
+      if (portable && (await hasName(output, partial))) makePortable(partial)
       await syncFile(output)
     } finally {
       ownsName = await hasName(output, partial)

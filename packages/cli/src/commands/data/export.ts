@@ -14,6 +14,7 @@ is readable only by its owner. Use --node to export from a follower instead of t
     .argument('<FILE>')
     .option('--db <NAME>', 'database name', databaseName, 'main')
     .option('--replace', 'overwrite an existing file')
+    .option('--portable', 'omit the decimal collation, and checks on decimals and times')
     .option('--node <ID>', 'node to export from (default: the leader, if reachable)', integer(1))
     .option(
       '--consistency <LEVEL>',
@@ -25,6 +26,7 @@ is readable only by its owner. Use --node to export from a follower instead of t
       await using client = await connectToAllBy(options, { database })
       const exported = await exportToFile(client, file, {
         replace: options.replace === true,
+        portable: options.portable === true,
         consistency,
         ...(node !== undefined && { readFrom: node }),
         signal: io.signal,

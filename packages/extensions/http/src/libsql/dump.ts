@@ -9,6 +9,7 @@ import {
   storedDefinition,
   virtualIndexOf,
   withIndexRows,
+  withoutImpliedCollations,
 } from '@quorumlite/wire'
 import type { Exchange, Steps } from '../exchange/exchange.ts'
 import { HttpError } from '../exchange/http-error.ts'
@@ -93,6 +94,8 @@ function* plan(
   const lastQueries: string[] = []
   const indexQueries: string[] = []
   const indexTables = new Set<string>()
+  const definitionOf = (table: string): string | undefined =>
+    schema.find(([type, name]) => type === 'table' && foldName(name) === foldName(table))?.[2]
   for (const [type, name, sql, columnsJson] of schema) {
     if (type !== 'table' || columnsJson !== '[]') continue
     yield
@@ -104,7 +107,8 @@ function* plan(
     const columns = JSON.parse(columnsJson) as [string, number][]
     exchange.hold(columns.length * COLUMN_BYTES)
     // Indexes and triggers follow the rows, so that no trigger fires while the dump is loaded.
-    if (type !== 'table') after += terminated(name, sql)
+    if (type === 'index') after += terminated(name, withoutImpliedCollations(sql, definitionOf))
+    else if (type !== 'table') after += terminated(name, sql)
     // An empty sqlite_sequence may have outlasted its tables, and would not exist after a load.
     else if (name === 'sqlite_sequence')
       lastQueries.push(
