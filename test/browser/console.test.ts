@@ -8,6 +8,7 @@ import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { type GatewayServer, serveGateway } from '@quorumlite/http'
+import { migrate } from '@quorumlite/migrations'
 import { createSecretFile } from '@quorumlite/transport'
 import type { AccessRole } from '@quorumlite/wire'
 import type { Browser } from 'playwright-core'
@@ -355,6 +356,20 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     await tab.click(/^Cancel transaction/)
     await tab.confirm('Cancel transaction')
     await expect(transaction.commit()).rejects.toMatchObject({ code: 'CANCELLED' })
+  })
+
+  test('a migration shows its name and its statement', { tags: ['nightly'] }, async () => {
+    await using tab = await openAsAdmin('Activity')
+    const sql = `create table scratch (v); insert into scratch
+      with n(i) as (select 1 union all select i + 1 from n) select max(i) from n`
+    const migrating = migrate(client, [{ name: '001-endless.sql', sql }], { baseline: 'none' })
+    const cancelled = expect(migrating).rejects.toMatchObject({ code: 'CANCELLED' })
+    await tab.see('executing statement 2 of 2')
+    await tab.see('Migration 001-endless.sql')
+    await tab.audit()
+    await tab.click(/^Cancel write/)
+    await tab.confirm('Cancel write')
+    await cancelled
   })
 
   test(
