@@ -51,7 +51,7 @@ const TYPES: Hints = [
   [/^(numeric|decimal)\b/, 'Declare the column as `text constraint "type decimal(12,2)"`'],
   [
     /^(timestamp|timestamptz|date)\b/,
-    'Declare the column as `text constraint "type timestamptz"`, or with the type `date`',
+    'Store times in UTC, as in `text constraint "type timestamptz"`',
   ],
   [/^uuid$/, UUID],
   [/^jsonb?$/, 'Write `doc text check (json_valid(doc))`'],
