@@ -63,6 +63,15 @@ export const DRAFT_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
+  ...mutantsOfTests('test/integration/archive/changing-target.test.ts', {
+    'a page stream that spans an adoption': {
+      'a draft ignores the commits of its target': [
+        STATE,
+        'addPages(changes, pgno, pgno)',
+        'void pgno',
+      ],
+    },
+  }),
   ...mutantsOfTests('test/integration/writes/large-commits.test.ts', {
     'a node that gets a snapshot with an open draft adopts it from the log': {
       'a snapshot lacks the pages of a draft': [

@@ -40,7 +40,7 @@ export interface PageStreamOptions extends ChunkedReadOptions {
 
 /**
  * Streams a checkpoint from one node: first the catalog, then the pages. The node usually writes a
- * new checkpoint for this purpose. The stream starts when you request the catalog or the first
+ * new checkpoint, unless no pages are requested. The stream starts when you request the catalog or the first
  * pages. Its cost depends on the pages sent, not on the size of the databases. The node closes the
  * stream if it is not read for five minutes.
  *
