@@ -77,6 +77,8 @@ export interface InlineClusterOptions {
   readonly hasSqlTime?: boolean
   /** The total time in which the replica worker of a machine has been active. By default none. */
   readonly activeMs?: (machine: number) => number
+  /** The least delay of a message to or from a write thread. It takes up to twice as long. */
+  readonly threadDelayMs?: number
   /** Duration of one disk write of a machine, in milliseconds. */
   readonly diskDelayMs?: (machine: number) => number
   /** Entries in a block of a page map, on new disks. */
@@ -283,6 +285,7 @@ export class InlineCluster {
       return store
     }
     machine.scratch = new SimulatedScratchDisk(() => machine.disk.freeBytes)
+    const { threadDelayMs } = this.#options
     const platform = {
       scratchDisk: machine.scratch,
       readActiveMs: () => this.#options.activeMs?.(i) ?? 0,
@@ -291,6 +294,7 @@ export class InlineCluster {
       random: life,
       compression: this.#options.compression ?? inlineCompression,
       portDelayMs: () => life.next() * 0.2,
+      threadDelayMs: threadDelayMs ? () => (1 + life.next()) * threadDelayMs : undefined,
       portClock: heldClock(clock, () =>
         machine.isWorkerHung ? HELD_POLL_MS : busyUntilMs - clock.nowMs(),
       ),

@@ -418,6 +418,13 @@ void QL_EXPORT(ql_conn_allow_transactions)(sqlite3 *conn, int allow);
 /* Sets whether the connection calls the import `new_key` for each key that it generates in the main database. */
 void QL_EXPORT(ql_conn_choose_keys)(sqlite3 *conn, int chooses);
 
+/* Sets whether the connection calls the import `row_changed`, and forgets that a commit is refused. */
+void QL_EXPORT(ql_conn_report_changes)(sqlite3 *conn, int reports);
+
+/* While this is on, foreign keys, the preupdate hook and all triggers but temporary ones are off. Afterwards,
+** changes() and last_insert_rowid() have their earlier values. */
+void QL_EXPORT(ql_conn_set_replaying)(sqlite3 *conn, int on);
+
 /* Whether a row with a rowid was inserted since ql_conn_next_statement or the start of the request. */
 int QL_EXPORT(ql_conn_has_inserted)(sqlite3 *conn);
 

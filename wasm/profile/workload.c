@@ -22,6 +22,10 @@ int64_t ql_import_new_key(sqlite3 *db, const char *table, int flags, int64_t key
   (void)db, (void)table, (void)flags;
   return key;
 }
+int ql_import_row_changed(sqlite3 *db, uint32_t root, int64_t rowid, const void *record, int bytes) {
+  (void)db, (void)root, (void)rowid, (void)record, (void)bytes;
+  return 1;
+}
 int64_t ql_import_next_tick(void) { return 0; }
 int ql_import_may_read_deleted(void) { return 1; }
 int ql_import_poll(void) { return 0; }

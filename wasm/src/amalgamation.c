@@ -8,6 +8,7 @@
 #include "sql/generated-keys.h"
 #include "sql/grants.h"
 #include "sql/planning.h"
+#include "sql/row-journal.h"
 #include "sql/schema-steps.h"
 #include "sql/settings.h"
 #include "sql/shadow-tables.h"
@@ -18,6 +19,7 @@
 /* The functions of ours that use SQLite's private structures and static functions. */
 #include "sql/grants-internals.h"
 #include "sql/deleted-values-internals.h"
+#include "sql/row-journal-internals.h"
 #include "sql/footprint-internals.h"
 #include "sql/schema-steps-internals.h"
 #include "sql/sqlite-internals.h"

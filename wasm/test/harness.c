@@ -46,6 +46,11 @@ int64_t ql_import_new_key(sqlite3 *db, const char *table, int flags, int64_t key
   return key;
 }
 
+int ql_import_row_changed(sqlite3 *db, uint32_t root, int64_t rowid, const void *record, int bytes) {
+  (void)db, (void)root, (void)rowid, (void)record, (void)bytes;
+  return 1;
+}
+
 int64_t ql_import_next_tick(void) {
   static int64_t count;
   return (int64_t)ql_import_now() * 4096 + count++;

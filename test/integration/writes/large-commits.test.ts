@@ -111,10 +111,10 @@ test('a statement, an index, a table rebuild and VACUUM are one commit each', as
   await expectSum(1)
 })
 
-test('reads and other databases continue, writes to the target wait, and nothing shows the draft', async () => {
+test('reads and other databases continue, long writes to the target wait, and nothing shows the draft', async () => {
   const writing = client.execute(INCREMENT)
   await untilParts(leader, 1)
-  const behind = client.execute('update t set n = n * 2')
+  const behind = client.execute(INCREMENT)
   const [, sum, databases, status, { activities }] = await cluster.run(
     Promise.all([
       client.database('other').execute('insert into log values (1)'),

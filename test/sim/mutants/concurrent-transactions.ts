@@ -159,7 +159,7 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
         'statement',
       ],
       'a write thread generates reserved keys': [
-        'sql/src/writer/long-writes/long-write.ts',
+        'sql/src/writer/long-writes/long-write-setup.ts',
         'host.keyOrder.reserved.free',
         '[]',
       ],

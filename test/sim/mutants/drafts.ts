@@ -41,7 +41,7 @@ export const DRAFT_MUTANTS: readonly Mutant[] = [
     },
   }),
   ...mutantsOfTests('test/unit/node/writes/draft-writes.test.ts', {
-    'no draft is begun if the disk': {
+    'no part is proposed if the disk': {
       'a draft begins although the leader lacks the disk': [
         MEMBERS,
         'this.requireOwnRoom(pages)',

@@ -195,12 +195,12 @@ const SIMULATED = mutantsOf('full', {
   ],
   'a write thread starts before earlier commits are published': [
     EXECUTOR,
-    'if (!this.isSpeculative) this.long?.start()',
-    'this.long?.start()',
+    'lock.isWanted && !this.isSpeculative',
+    'lock.isWanted',
   ],
-  'other writes run during a long write': [
+  'other writes run while a long write has the lock': [
     EXECUTOR,
-    'if (isFull || this.holder || this.long)',
+    'if (isFull || this.holder || this.long?.lock.stopsWriter)',
     'if (isFull || this.holder)',
   ],
   'connections stay open after the pages that they read are aborted': [

@@ -19,6 +19,9 @@ QL_IMPORT("next_tick") int64_t ql_import_next_tick(void);
 /* Returns the key for a new row of `table`, for which SQLite has generated `key`. See
 ** generated-keys.h. */
 QL_IMPORT("new_key") int64_t ql_import_new_key(sqlite3 *db, const char *table, int flags, int64_t key);
+/* Reports a changed row or index entry of the b-tree at page `root`. Returns 0 to refuse the commit.
+** See row-journal.h. */
+QL_IMPORT("row_changed") int ql_import_row_changed(sqlite3 *db, uint32_t root, int64_t rowid, const void *record, int bytes);
 /* Returns the seconds by which local time is ahead of UTC, at a time in milliseconds since 1970. */
 QL_IMPORT("utc_offset") int ql_import_utc_offset(double at_ms);
 /* Returns nonzero to interrupt the running statement. */

@@ -266,11 +266,9 @@ static void on_change(void *context, sqlite3 *db, int op, const char *schema, co
   c->last_bytes = r.bytes;
 }
 
-/* The commit hook. It turns a commit into a rollback if the host has not taken its changes, because
-** they would be missing from the feed. */
-static int on_commit(void *context) {
-  const capture *c = context;
-  return c->used > 0 || c->is_incomplete;
+int ql_capture_is_pending(sqlite3 *db) {
+  const capture *c = capture_of(db);
+  return c && (c->used > 0 || c->is_incomplete);
 }
 
 /* ---- The virtual table */
@@ -374,7 +372,6 @@ int ql_capture_start(sqlite3 *db) {
     if (code != SQLITE_OK) return code;
     c->has_module = 1;
   }
-  sqlite3_commit_hook(db, on_commit, c);
   if (sqlite3_preupdate_hook(db, on_change, c) == c) return SQLITE_OK;
   /* Setting the authorizer again expires all compiled statements. That is needed because a DELETE
   ** that was compiled without the hook empties its table without reporting rows. */
@@ -385,7 +382,6 @@ void ql_capture_stop(sqlite3 *db) {
   capture *c = capture_of(db);
   if (!c) return;
   forget_tables(c);
-  sqlite3_commit_hook(db, 0, 0);
   sqlite3_preupdate_hook(db, 0, 0);
 }
 

@@ -57,6 +57,13 @@ void ql_conn_next_statement(sqlite3 *db) {
   sqlite3_set_last_insert_rowid(db, NO_ROWID);
 }
 
+/* Turns a commit into a rollback if the host has refused one of its changes, or if they would be
+** missing from the change feed. */
+static int on_commit(void *context) {
+  const ql_conn *conn = context;
+  return conn->refuses_commit || ql_capture_is_pending(conn->db);
+}
+
 int ql_conn_setup(sqlite3 *db, uint32_t flags) {
   ql_file *file = ql_file_of(db);
   if (!file) return SQLITE_MISUSE;
@@ -69,6 +76,7 @@ int ql_conn_setup(sqlite3 *db, uint32_t flags) {
     if (code != SQLITE_OK) return code;
     conn->db = db;
     conn->file = file;
+    sqlite3_commit_hook(db, on_commit, conn);
     code = sqlite3_create_function_v2(db, "changes", 0, SQLITE_UTF8 | SQLITE_INNOCUOUS, conn, changes_function, 0, 0, 0);
     if (code != SQLITE_OK) return code;
     code = sqlite3_create_function_v2(db, "last_insert_rowid", 0, SQLITE_UTF8 | SQLITE_INNOCUOUS, conn, last_rowid_function, 0, 0, 0);

@@ -2,6 +2,7 @@
 #ifndef QL_CONNECTION_H
 #define QL_CONNECTION_H
 
+#include "sql/row-journal.h"
 #include "sql/schema-steps.h"
 #include "vfs/vfs.h"
 
@@ -26,6 +27,10 @@ typedef struct {
   int profile;
   int allow_transactions;
   int host_chooses_keys;
+  int reports_changes; /* see row-journal.h */
+  int refuses_commit;
+  int is_replaying;
+  ql_suspended suspended;
   /* Set during ql_step_result: how much the rows of RETURNING may still take. */
   int has_result_limit;
   int64_t result_bytes_left;
@@ -76,6 +81,9 @@ int ql_conn_limit_temp(ql_conn *conn);
 void ql_allow_quoted_strings(sqlite3 *db, int allow);
 int ql_is_nested_compilation(sqlite3 *db);
 void ql_forget_actions(sqlite3 *db);
+
+/* capture.c: whether the host has yet to take the changes of the open transaction. */
+int ql_capture_is_pending(sqlite3 *db);
 
 /* settings.c */
 #define QL_SETTING_COUNT 6u

@@ -135,6 +135,7 @@ static void footprint_row(VdbeCursor *cursor, i64 rowid, int may_change_largest)
 ** flag than OPFLAG_APPEND. */
 FOOTPRINT_HOOK void ql_note_insert(VdbeCursor *cursor, i64 rowid, int flags) {
   ql_footprint *it = &ql_current_footprint;
+  if (journal_covers(cursor)) journal_note(cursor, rowid, 0, QL_KEY_IS_ROWID);
   if (!footprint_covers(cursor)) return;
   if (footprint_is_sequences(cursor)) {
     if (flags != OPFLAG_APPEND) ql_note_unknown(QL_UNKNOWN_KEYS);
@@ -168,12 +169,14 @@ static void footprint_entry(VdbeCursor *cursor, const u8 *record, u32 bytes) {
 }
 
 FOOTPRINT_HOOK void ql_note_index_insert(VdbeCursor *cursor, const Mem *record, int flags) {
+  if (journal_covers(cursor)) journal_note(cursor, 0, record->z, flags & OPFLAG_PREFORMAT ? QL_KEY_IS_UNKNOWN : record->n);
   if (!footprint_covers(cursor)) return;
   if (flags & OPFLAG_PREFORMAT) ql_note_unknown(QL_ITEM_WRITTEN);
   else footprint_entry(cursor, (const u8 *)record->z, (u32)record->n);
 }
 
 FOOTPRINT_HOOK void ql_note_delete(VdbeCursor *cursor) {
+  if (journal_covers(cursor)) journal_delete(cursor);
   if (!footprint_covers(cursor)) return;
   BtCursor *position = cursor->uc.pCursor;
   if (position->eState != CURSOR_VALID) return ql_note_unknown(QL_ITEM_WRITTEN | QL_UNKNOWN_KEYS);
@@ -188,14 +191,25 @@ FOOTPRINT_HOOK void ql_note_delete(VdbeCursor *cursor) {
   footprint_entry(cursor, record, bytes);
 }
 
+FOOTPRINT_HOOK void ql_note_clear(Vdbe *program, const VdbeOp *op) {
+  if (ql_has_journals && op->p2 == 0) ql_journal_note(program->db, (uint32_t)op->p1, 0, 0, QL_KEY_IS_UNKNOWN);
+  ql_note_unknown(QL_ITEM_READ | QL_ITEM_WRITTEN);
+}
+
+FOOTPRINT_HOOK void ql_note_virtual_write(Vdbe *program) {
+  if (ql_has_journals && !program->pFrame) ql_journal_note(program->db, QL_ROOT_VIRTUAL, 0, 0, QL_KEY_IS_UNKNOWN);
+  ql_note_unknown(QL_ITEM_READ | QL_ITEM_WRITTEN);
+}
+
 /* json_each and json_tree read only their arguments. */
 FOOTPRINT_HOOK void ql_note_virtual_read(const VdbeOp *op) {
   if (op->p4.pVtab->pMod->pModule != &jsonEachModule) ql_note_unknown(QL_ITEM_READ);
 }
 
 /* Every statement depends on the schema. A PRAGMA reads the other cookies without a cursor. */
-FOOTPRINT_HOOK void ql_note_cookie(const VdbeOp *op) {
+FOOTPRINT_HOOK void ql_note_cookie(Vdbe *program, const VdbeOp *op) {
   if (op->p1 != 0) return;
+  if (ql_has_journals) ql_journal_note(program->db, QL_ROOT_SCHEMA, 0, 0, QL_KEY_IS_UNKNOWN);
   ql_note_unknown(QL_ITEM_READ | QL_ITEM_WRITTEN);
   if (op->p2 == BTREE_SCHEMA_VERSION) ql_note_unknown(QL_UNKNOWN_KEYS | QL_UNKNOWN_SCHEMA);
 }

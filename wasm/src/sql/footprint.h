@@ -76,6 +76,8 @@ void ql_note_insert(struct VdbeCursor *cursor, long long rowid, int flags);
 void ql_note_index_insert(struct VdbeCursor *cursor, const struct sqlite3_value *record, int flags);
 void ql_note_delete(struct VdbeCursor *cursor);
 void ql_note_virtual_read(const struct VdbeOp *op);
-void ql_note_cookie(const struct VdbeOp *op);
+void ql_note_clear(struct Vdbe *program, const struct VdbeOp *op);
+void ql_note_virtual_write(struct Vdbe *program);
+void ql_note_cookie(struct Vdbe *program, const struct VdbeOp *op);
 
 #endif

@@ -42,6 +42,8 @@ export {
 export type {
   CopyDatabaseCommand,
   CreateDatabaseCommand,
+  DraftPart,
+  DraftWanted,
   DropDatabaseCommand,
   EncodedFragment,
   MemoryFigures,

@@ -48,4 +48,5 @@ export type { WebAssemblyMemory, WebAssemblyModule } from './module/web-assembly
 export { createWaSqliteModule } from './wa-sqlite-module.ts'
 export type { WaSqliteModule, WaSqliteModuleOptions } from './wa-sqlite-module.ts'
 export type { StatementInputs } from './module/instantiate.ts'
+export { type ChangeListener, SCHEMA_ROOT, VIRTUAL_ROOT } from './module/change-listener.ts'
 export type { KeySource, NewKey } from './module/key-source.ts'

@@ -1,4 +1,4 @@
-import { QuorumliteError, decodeEntryPayload, errorToFailure } from '@quorumlite/wire'
+import { type Failure, QuorumliteError, decodeEntryPayload, errorToFailure } from '@quorumlite/wire'
 import { beforeEach, expect, test } from 'vitest'
 import {
   applied,
@@ -19,6 +19,7 @@ import {
   publish,
   report,
   requests,
+  sent,
   setRole,
   state,
   submit,
@@ -27,31 +28,59 @@ import {
 } from '../support/leading-writer.ts'
 
 let first: number
-/** Parts that the SQL worker has handed out. */
+/** Requests for parts that the SQL worker has answered. */
 let parts: number
+/** Why the SQL worker has ended the write. */
+let ending: Failure | undefined
 
 beforeEach(() => {
   beginLeading()
   clearSent()
   first = log.length
   parts = 0
+  ending = undefined
 })
 
 /** A write whose outcome has ten parts of five pages. */
 function write(): Answers {
   const answers = submit(1)
-  executed(0, { pages: new Uint8Array(0), draft: { pages: 50, pageCount: 2, replaces: false } })
+  report({ kind: 'draftWanted', database: 1, term: 1, epoch: 0, number: 1, isBlank: false })
   return answers
+}
+
+function end(failure: Failure): void {
+  if (!ending) requests[0]!.answer({ kind: 'refused', failure })
+  ending ??= failure
+}
+
+const failureOf = (code: QuorumliteError['code']): Failure =>
+  errorToFailure(new QuorumliteError(code, 'the write has ended'))
+
+/** Does what the SQL worker does for the write. */
+function answer(): void {
+  for (const { kind, failure } of sent) {
+    if (kind === 'endDraft') end(failure as Failure)
+    if (kind === 'withdrawBlocked') end(failureOf('NOT_EXECUTED'))
+  }
+  if (requests.some(({ command }) => command.kind === 'cancel')) end(failureOf('CANCELLED'))
+  const request = requests.filter(({ command }) => command.kind === 'encodeDraftPart')[parts]
+  if (!request) return
+  parts++
+  if (ending) return request.answer({ kind: 'refused', failure: ending })
+  if (parts > 10) {
+    request.answer({ kind: 'draftPart', isComplete: true })
+    const { draft: id } = request.command as never
+    return executed(0, { pages: new Uint8Array(0), draft: { id, checksum: '0a'.repeat(8) } })
+  }
+  const pages = pageRecords().fill(5, 8, 9).fill(parts, 24, 32)
+  const progress = { request: writes.progressOf(key(1)), pagesTotal: 50 }
+  request.answer({ kind: 'draftPart', pages, ...(parts === 1 && { progress }) })
 }
 
 /** Lets the leader and the SQL worker do what they can, with these steps in between. */
 async function run(...steps: (() => void)[]): Promise<void> {
   for (let turn = 0; turn < 40; turn++) {
-    const request = requests[1 + parts]
-    if (request?.command.kind === 'encodeDraftPart') {
-      const pages = ++parts <= 10 ? pageRecords().fill(5, 8, 9).fill(parts, 24, 32) : undefined
-      request.answer({ kind: 'draftPart', pages })
-    }
+    answer()
     proposals.flush()
     for (const step of steps) step()
     writes.tick()
@@ -138,8 +167,11 @@ test.each<[string, () => unknown]>([
   stop()
   await run(applyAll, publish)
   expect(answers.list).toEqual([code])
-  expect(entries().slice(-2)).toEqual(['dropDraft', 'notExecuted'])
-  expect(kinds()).toContain('endDraft')
+  expect(
+    entries()
+      .filter((it) => it !== 'commit')
+      .sort(),
+  ).toEqual(['beginDraft', 'dropDraft', 'notExecuted'])
   expect(kinds().at(-1)).toBe('dropDatabase')
   expect(state.databases.stored()).toMatchObject([{ sequence: 0 }])
   expect(submit(1).list).toEqual(['notExecuted'])
@@ -154,32 +186,32 @@ test('a draft that is cancelled while its first entry is in flight is dropped', 
   await run()
   writes.cancel(key(1))
   await run(applyAll)
-  expect(entries()).toEqual(['beginDraft', 'dropDraft', 'notExecuted'])
+  expect(entries()).toEqual(['beginDraft', 'notExecuted', 'dropDraft'])
 })
 
 test('a part that the SQL worker refuses fails the write, which its driver may send again', async () => {
   const answers = write()
   await run(through(4))
-  parts = -1
+  end(failureOf('UNAVAILABLE'))
   await run(applyAll, publish)
-  const failure = errorToFailure(new QuorumliteError('UNAVAILABLE', 'the thread has exited'))
-  requests.at(-1)!.answer({ kind: 'refused', failure })
-  await run(applyAll)
   expect([answers.list, entries().at(-1)]).toEqual([['UNAVAILABLE'], 'dropDraft'])
 })
 
-test('no draft is begun if the disk has no room for it', async () => {
+test('no part is proposed if the disk has no room for it', async () => {
   Object.assign(diskSpace, { freeBytes: 60 * 4096, reserveBytes: 11 * 4096 })
   const answers = write()
   await run(applyAll)
-  expect([answers.list, entries()]).toEqual([['DISK_LOW'], ['notExecuted']])
-  expect(kinds()).toContain('endDraft')
+  expect([answers.list, entries()]).toEqual([
+    ['DISK_LOW'],
+    ['beginDraft', 'dropDraft', 'notExecuted'],
+  ])
 })
 
 test('a drop of the target fails the write', async () => {
   const answers = write()
   await run(through(4))
   foreign({ kind: 'dropDatabase', value: { name: 'main', request: key(2), ifExists: false } })
+  end(failureOf('DATABASE_NOT_FOUND'))
   await run(applyAll, publish)
   expect([answers.list, state.databases.stored()]).toEqual([['DATABASE_NOT_FOUND'], []])
 })

@@ -17,7 +17,7 @@ let engineMs = 0
 async function open(): Promise<TestWorker> {
   const engine = await createEngine({ localReaders: true, monotonicMs: () => (engineMs += 4) })
   const worker = new TestWorker(engine, {
-    limits: { statementTimeLimitMs: LIMIT_MS, loneWriteMs: LIMIT_MS },
+    limits: { statementTimeLimitMs: LIMIT_MS, shortWriteMs: LIMIT_MS },
   })
   worker.timeoutMs = 1
   worker.createDatabase()

@@ -140,14 +140,18 @@ describe('sizes', () => {
     const small = await worker.run(`${rewrite} WHERE id <= 50`)
     expect([small.error, small.executed.draft]).toEqual([undefined, undefined])
     // A single transaction must not use up the last sixteenth of memory.
-    expect((await worker.run(`${rewrite} WHERE id <= 2500`)).executed.draft).toBeDefined()
+    worker.execute(`${rewrite} WHERE id <= 2500`)
+    await worker.runPending()
+    expect(worker.of('draftWanted')).toHaveLength(1)
   })
 
   test('VACUUM becomes a draft when memory is short', async () => {
     await open({ memoryLimitBytes: 24 << 20 })
     const insert = `${numbers(100)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
     while (worker.hasMemory) await worker.result(insert)
-    expect((await worker.run('VACUUM')).executed.draft).toBeDefined()
+    worker.execute('VACUUM')
+    await worker.runPending()
+    expect(worker.of('draftWanted')).toHaveLength(1)
   })
 
   /** Outside a transaction it moves to a write thread, which has memory of its own. */
@@ -183,38 +187,12 @@ describe('sizes', () => {
 
 describe('time', () => {
   test('all rows of parameters share the time limit of their statement', async () => {
-    await open({ realTime: true, limits: { loneWriteMs: 1 } })
+    await open({ realTime: true, limits: { shortWriteMs: 1 } })
     const rows = new ParameterRows([])
     for (let i = 0; i < 50_000; i++) rows.add([i])
     await worker.run([{ sql: 'INSERT INTO t (v) VALUES (?)', parameters: rows.finish() }])
     expect(worker.of('writeMoved')).toHaveLength(1)
     expect(await count()).toBe(50_000)
-  })
-
-  test('the first attempt ends early only for a scan of a table that is too large to change', async () => {
-    await open({ limits: { shortWriteMs: 5, loneWriteMs: 40 } })
-    await worker.result(`CREATE INDEX by_v ON t (v); CREATE TABLE small (v);
-      CREATE TABLE keyed (id PRIMARY KEY, v) WITHOUT ROWID; INSERT INTO small VALUES (0);
-      ${numbers(20_000)} INSERT INTO t SELECT i, zeroblob(100) FROM n;
-      ${numbers(100_000)} INSERT INTO keyed SELECT i, 0 FROM n`)
-    const slow = `(${numbers(3_000)} SELECT count(*) FROM n) > 0`
-    const movesOf = async (text: string): Promise<number> => {
-      const before = worker.of('writeMoved').length
-      const { engine } = worker
-      let polls = 0
-      engine.setOnPoll(() => (polls++, false))
-      // Each poll takes a millisecond, up to a total that is between the two limits.
-      const startMs = worker.clock.nowMs()
-      worker.clock.nowMs = () => startMs + Math.min(polls, 30)
-      expect((await worker.result(text)).changes).toBe(1)
-      return worker.of('writeMoved').length - before
-    }
-    expect(await movesOf(`UPDATE small SET v = 1 WHERE ${slow}`)).toBe(0)
-    expect(await movesOf(`UPDATE t SET v = 1 WHERE id = 1 AND ${slow}`)).toBe(0)
-    expect(await movesOf(`UPDATE small SET v = (SELECT sum(length(v)) FROM t)`)).toBe(0)
-    expect(await movesOf(`UPDATE t SET v = 2 WHERE id + 0 = 1`)).toBe(1)
-    expect(await movesOf(`DELETE FROM t AS old WHERE old.id + 0 = 2`)).toBe(1)
-    expect(await movesOf(`DELETE FROM keyed WHERE id + 0 = 2`)).toBe(1)
   })
 
   test.each([1, 4, 8, 10])(

@@ -3,6 +3,7 @@ import type { PageStore } from '@quorumlite/sqlite'
 import type { NodeLimits } from '@quorumlite/wire'
 import { StatementRunner } from '../../../../packages/core/sql/src/execution/statement-runner.ts'
 import type { SqlCommand } from '../../../../packages/core/sql/src/protocol/messages.ts'
+import type { DraftWanted } from '../../../../packages/core/sql/src/protocol/replication-messages.ts'
 import type { Executed } from '../../../../packages/core/sql/src/protocol/request-messages.ts'
 import { WasmConnection } from '../../../../packages/core/sqlite/src/connection/wasm-connection.ts'
 import {
@@ -55,7 +56,6 @@ function write(texts: string | string[], more: { database?: number; principal?: 
 async function settle(requestId: number): Promise<Executed> {
   await worker.clock.runUntil(() => worker.answers(requestId).length > 0, 10_000)
   const executed = worker.answer(requestId, 'executed')
-  if (executed.draft) return executed
   if (executed.pages.length > 0 && executed.database === MAIN) follower.apply(executed.pages)
   worker.publish(executed)
   return executed
@@ -117,17 +117,15 @@ describe('a write that has used up its time in the SQL worker', () => {
     expect(await worker.verifiedChecksum()).toBe(follower.checksum)
   })
 
-  test('gets 50 ms there while another database is in use, and otherwise 750 ms', async () => {
+  test('gets 50 ms there', async () => {
     await open({ shortWriteSteps: Infinity })
-    worker.createDatabase(2)
     const { clock } = worker
     const nowMs = clock.nowMs.bind(clock)
     let readings = 0
     // A statement reads the clock once in a thousand steps.
     clock.nowMs = () => nowMs() + readings++
-    await run(fill(10_000))
+    await run(fill(500))
     expect(moves()).toBe(0)
-    await settle(write('CREATE TABLE t (v)', { database: 2 }))
     await run(fill(10_000))
     expect(moves()).toBe(1)
   })
@@ -412,15 +410,30 @@ describe('scratch files', () => {
 describe('an outcome above the size of a commit', () => {
   const LIMITS = { transactionPagesMax: 40, fragmentBytesMax: 64 * 1024 }
 
-  async function nextPart({ speculation }: Executed): Promise<Uint8Array | undefined> {
-    const request = worker.request({ kind: 'encodeDraftPart', database: MAIN, speculation })
+  const DRAFT = 9
+
+  /** Starts a write, and begins the draft that it asks for. */
+  async function begin(text: string, database = MAIN, source = follower): Promise<number> {
+    const request = write(text, { database })
+    await worker.runPending()
+    const [{ isBlank }] = worker.of('draftWanted') as [DraftWanted]
+    const copy = { database: DRAFT, name: 'draft', source: database, checksum: source.checksum }
+    if (isBlank) worker.createDatabase(DRAFT)
+    else worker.post({ kind: 'copyDatabase', ...copy })
+    return request
+  }
+
+  const askForPart = (database = MAIN): number =>
+    worker.request({ kind: 'encodeDraftPart', database, number: 1, draft: DRAFT })
+
+  async function nextPart(): Promise<Uint8Array | undefined> {
+    const request = askForPart()
     await worker.runPending()
     return worker.answer(request, 'draftPart').pages
   }
 
-  async function buildDraft(executed: Executed): Promise<PageStore> {
-    const draft = executed.draft!.replaces ? blankStore('draft') : follower.clone('draft')
-    for (let part; (part = await nextPart(executed));) draft.apply(part)
+  async function receive(draft: PageStore): Promise<PageStore> {
+    for (let part; (part = await nextPart());) draft.apply(part)
     expect(check(draft)).toBe('ok')
     return draft
   }
@@ -432,21 +445,26 @@ describe('an outcome above the size of a commit', () => {
     await open({ pageMemoryBytes: 8 << 20, shortWriteSteps: Infinity })
     expect((await worker.run(fill(400, 4_000))).error).toBeUndefined()
     expect(moves()).toBe(0)
-    expect((await settle(write(fill(520, 4_000)))).draft).toBeDefined()
+    write(fill(520, 4_000))
+    await worker.runPending()
+    expect(worker.of('draftWanted')).toHaveLength(1)
   })
 
   test('is handed out as commits of a draft, and holds the write lock until that ends', async () => {
     await open(LIMITS)
     for (let i = 0; i < 3; i++) await run(fill(500))
-    const executed = await settle(write(LONG))
-    expect(executed.draft).toMatchObject({ replaces: false })
+    const request = await begin(LONG)
     const later = write(SHORT)
-    expect(valueIn(await buildDraft(executed), 'SELECT count(*) FROM t')).toBe(3_500)
+    const draft = await receive(follower.clone('draft'))
+    expect(valueIn(draft, 'SELECT count(*) FROM t')).toBe(3_500)
+    expect(worker.answer(request, 'executed').draft).toEqual({
+      id: DRAFT,
+      checksum: draft.checksum,
+    })
     worker.writeThreads[0]!.terminate()
     await worker.clock.advance(1)
-    await expect(nextPart(executed)).rejects.toThrow('refused')
     expect(worker.answers(later)).toEqual([])
-    worker.post({ kind: 'endDraft', database: MAIN, speculation: executed.speculation })
+    worker.post({ kind: 'abortSpeculation', database: MAIN, epoch: 1 })
     await settle(later)
     expect(await count()).toBe(1_501)
   })
@@ -455,8 +473,8 @@ describe('an outcome above the size of a commit', () => {
     await open({ ...LIMITS, shortWriteSteps: Infinity })
     for (let i = 0; i < 8; i++) await run(fill(500))
     await run('DELETE FROM t WHERE id <= 500')
-    const draft = await buildDraft(await settle(write('VACUUM')))
-    expect(worker.of('executed').at(-1)!.draft).toMatchObject({ replaces: true })
+    await begin('VACUUM')
+    const draft = await receive(blankStore('draft'))
     expect(draft.pageCount).toBeLessThan(follower.pageCount)
     expect(valueIn(draft, 'SELECT count(*) FROM t')).toBe(3_500)
     expect(valueIn(draft, 'PRAGMA schema_version')).toBe(2)
@@ -474,8 +492,8 @@ describe('an outcome above the size of a commit', () => {
     await worker.runPending()
     using pin = stores[0]!.pin()
     pin.page(2)![2_000]! ^= 1
-    const { speculation } = await settle(write(LONG, { database: 2 }))
-    worker.request({ kind: 'encodeDraftPart', database: 2, speculation })
+    await begin(LONG, 2, stores[0])
+    askForPart(2)
     await worker.clock.advance(0)
     expect(worker.corruption?.code).toBe('DIVERGED')
     expect(worker.of('draftPart')).toEqual([])

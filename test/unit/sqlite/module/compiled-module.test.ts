@@ -30,6 +30,7 @@ test('allocated blocks are aligned, keep their content, and are freed', async ()
     watchdog: () => undefined,
     callFunction: () => undefined,
     newKey: (_connection, _table, _flags, key) => key,
+    rowChanged: () => 1,
     readPage: () => -1,
     scratch: new ScratchHandles(() => expect.unreachable()),
     onUnwound: (cause) => cause as Error,

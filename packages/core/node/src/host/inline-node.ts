@@ -28,6 +28,8 @@ import { createThreadChannel, type ThreadFrame } from './thread-channel.ts'
 export interface InlinePlatform extends Platform {
   /** Delays messages between replica and SQL worker, in both directions. */
   readonly portDelayMs?: PortDelay
+  /** For the messages to and from write threads. Default: `portDelayMs`. */
+  readonly threadDelayMs?: PortDelay | undefined
   /**
    * The clock that delivers the messages between replica and SQL worker. Simulations stop it to
    * make the SQL worker hang.
@@ -71,7 +73,10 @@ export async function openInlineNode(
     (storage = await platform.openStorage(...given))
   const pageSource = new BlockPages((block) => storage?.readBlockSync(block))
   const sqlOptions = { port: sqlPort, options, functions, clock, random, storeListener: databases }
-  const sql = new SqlSupervisor({ ...sqlOptions, pageSource, scratchDisk, portDelayMs }, engine)
+  const sql = new SqlSupervisor(
+    { ...sqlOptions, pageSource, scratchDisk, portDelayMs: platform.threadDelayMs ?? portDelayMs },
+    engine,
+  )
   let fail: (cause: Error) => void = () => undefined
   const failed = new Promise<Error>((resolve) => (fail = resolve))
   try {

@@ -12,6 +12,7 @@ import { changesRows } from '../execution/prepare-and-run.ts'
 import type { StatementObserver } from '../execution/statement-runner.ts'
 import { CapturedSchema, type CapturedTable, type SchemaDifference } from './captured-schema.ts'
 import { appendChanges, commitBytesMax, hasChangesTable } from './append-and-expire.ts'
+import type { CapturedTransaction } from './change-parts.ts'
 import { OwnStatements } from './own-statements.ts'
 import { readSettings, readState } from './state-table.ts'
 
@@ -40,6 +41,8 @@ const captures = new WeakMap<Connection, ChangeCapture>()
  */
 export class ChangeCapture implements StatementObserver {
   readonly own: OwnStatements
+  /** If set, `commit` passes the changes to this instead of storing them. */
+  onCommit: ((transaction: CapturedTransaction) => void) | undefined
   readonly #connection: Connection
   /** The version of the schema for which `#isOn` and `#atBegin` hold. */
   #beginVersion: number | undefined
@@ -128,17 +131,28 @@ export class ChangeCapture implements StatementObserver {
   /** Stores the changes, and commits. */
   commit(): void {
     const { own } = this
-    if (this.#isOn && own.buffer.bytes > 0) {
+    if (this.#isOn && (own.buffer.bytes > 0 || this.onCommit)) {
       if (this.#hasChangedSchema) this.#followRollback()
-      appendChanges(own, this.#settings, {
-        buffer: own.buffer,
+      const kept = this.onCommit && own.buffer.view().slice()
+      const transaction = {
+        buffer: kept ? { view: () => kept } : own.buffer,
         tables: this.#tables,
         schemaChanges: this.#schemaChanges,
         atBegin: this.#atBegin,
         atCommit: this.#hasChangedSchema ? this.#schema.captured : this.#atBegin,
-      })
+      }
+      if (this.onCommit) this.onCommit(transaction)
+      else appendChanges(own, this.#settings, transaction)
       own.buffer.clear()
     }
+    this.#connection.commit()
+  }
+
+  /** Stores changes that `onCommit` has received, in a transaction of their own. */
+  commitEntry(transaction: CapturedTransaction): void {
+    this.#connection.begin()
+    this.begin()
+    appendChanges(this.own, this.#settings, transaction)
     this.#connection.commit()
   }
 

@@ -8,9 +8,11 @@ import {
 } from '@quorumlite/wire'
 import type { CapturedTable } from './captured-schema.ts'
 
+type Records = Pick<CaptureBuffer, 'view'>
+
 /** What the numbers in the buffer of a transaction stand for. */
 export interface CapturedTransaction {
-  readonly buffer: CaptureBuffer
+  readonly buffer: Records
   readonly tables: readonly CapturedTable[]
   readonly schemaChanges: readonly StoredSchemaChange[]
   readonly atBegin: readonly CapturedTable[]
@@ -26,11 +28,11 @@ const PART_BYTES = 1024 * 1024
  */
 export class ChangePart {
   bytes = 0
-  readonly #buffer: CaptureBuffer
+  readonly #buffer: Records
   readonly #pieces: (Uint8Array | { readonly from: number; to: number })[] = []
   readonly #described = new Set<number>()
 
-  constructor(buffer: CaptureBuffer) {
+  constructor(buffer: Records) {
     this.#buffer = buffer
   }
 
@@ -136,7 +138,7 @@ function findLosses(
   return { lost, changesSchema }
 }
 
-function forEachRecord(
+export function forEachRecord(
   records: Uint8Array,
   visit: (kind: number, number: number, from: number, to: number) => void,
 ): void {

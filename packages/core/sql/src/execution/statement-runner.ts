@@ -47,6 +47,8 @@ type Timer = Pick<RequestTimer, 'check'>
 export interface StatementObserver {
   /** Calls `run`, which runs this ordinary statement, once. */
   around<T>(statement: Statement, run: () => T): T
+  /** Called after SAVEPOINT, RELEASE or ROLLBACK TO. */
+  onSavepoint?(verb: string, name: string): void
 }
 
 export interface RunnerOptions {
@@ -158,9 +160,14 @@ export class StatementRunner {
   beforeCommit(): SeenTables | undefined {
     this.#skippedActions?.check()
     this.#guard?.beforeCommit()
-    const seenTables = this.#rebuilds?.beforeCommit(this.#writes === 1) ?? this.#seenTables
+    const seenTables = this.checkRebuilds()
     this.#catalog?.beforeCommit()
     return seenTables
+  }
+
+  /** The part of `beforeCommit` that compares rebuilt tables with their originals. */
+  checkRebuilds(): SeenTables | undefined {
+    return this.#rebuilds?.beforeCommit(this.#writes === 1) ?? this.#seenTables
   }
 
   /**
@@ -340,8 +347,9 @@ export class StatementRunner {
 
   #control(sql: string): void {
     this.#connection.controlTransaction(sql)
-    if (!this.#rebuilds && !this.#skippedActions) return
+    if (!this.#rebuilds && !this.#skippedActions && !this.#observer?.onSavepoint) return
     const name = foldName(unquoteName(firstTokens(sql, Infinity).at(-1)!.text))
+    this.#observer?.onSavepoint?.(firstWord(sql), name)
     this.#rebuilds?.onSavepoint(firstWord(sql), name)
     this.#skippedActions?.onSavepoint(firstWord(sql), name)
   }

@@ -16,9 +16,10 @@ export type ReplicationCommand =
   | MarkAppliedCommand
   | AbortSpeculationCommand
   | SetLeadershipCommand
+  | AllowOnlineWritesCommand
   | PingCommand
 
-export type ReplicationReport = Applied | EncodedFragment | DraftPart | Pong
+export type ReplicationReport = Applied | EncodedFragment | DraftWanted | DraftPart | Pong
 
 /** Publishes the oldest speculative commit of the database, which must be this one. */
 export interface PublishCommitCommand {
@@ -75,20 +76,23 @@ export interface EncodeFragmentCommand {
   readonly speculation: number
 }
 /**
- * Asks for the next part of a draft. Answer: `draftPart`, in the order of the commands; `refused`
- * if the draft cannot be completed.
+ * Asks for the next part of a draft. Answer: `draftPart`, as soon as there is one; `refused` if the
+ * draft has to be dropped.
  */
 export interface EncodeDraftPartCommand {
   readonly kind: 'encodeDraftPart'
   readonly requestId: number
   readonly database: number
-  readonly speculation: number
+  /** The number from `draftWanted`, and the id that the draft has got. */
+  readonly number: number
+  readonly draft: number
 }
-/** The draft was adopted or dropped: the writer of the database runs again. */
+/** The draft cannot be completed, so its write is refused with `failure`. */
 export interface EndDraftCommand {
   readonly kind: 'endDraft'
   readonly database: number
-  readonly speculation: number
+  readonly number: number
+  readonly failure: Failure
 }
 /**
  * Tells the SQL worker that the commands for all entries up to `index` have been sent. Answer:
@@ -127,6 +131,11 @@ export interface SetLeadershipCommand {
   readonly epochs: readonly { readonly database: number; readonly epoch: number }[]
 }
 
+/** Lets other writes continue beside long ones, which needs `ONLINE_DRAFTS_VERSION`. */
+export interface AllowOnlineWritesCommand {
+  readonly kind: 'allowOnlineWrites'
+}
+
 /** Checks that the SQL worker responds. Answer: `pong`, even after corruption. */
 export interface PingCommand {
   readonly kind: 'ping'
@@ -139,14 +148,25 @@ export interface Applied {
   readonly kind: 'applied'
   readonly index: number
 }
+/** A long write needs a draft, which has to begin right after the commits that were reported so far. */
+export interface DraftWanted {
+  readonly kind: 'draftWanted'
+  readonly database: number
+  readonly term: number
+  readonly epoch: number
+  readonly number: number
+  /** Whether the draft begins empty, and not as a copy of the database. */
+  readonly isBlank: boolean
+}
 export interface DraftPart {
   readonly kind: 'draftPart'
   readonly requestId: number
-  /**
-   * The next part, as an encoded commit with the final page count of the draft. Undefined after the
-   * last part.
-   */
-  readonly pages: Uint8Array | undefined
+  /** An encoded commit of the draft. Without one, the next request has to wait until all are applied. */
+  readonly pages?: Uint8Array | undefined
+  /** Set if this part begins a series: the request of the write, and the number of pages that follow. */
+  readonly progress?: { readonly request: number; readonly pagesTotal: number }
+  /** Set after the last part. The write's `executed` follows. */
+  readonly isComplete?: boolean
 }
 export interface EncodedFragment {
   readonly kind: 'encodedFragment'

@@ -1,4 +1,3 @@
-import type { OverlayChanges } from '@quorumlite/sqlite'
 import type {
   CacheUpdate,
   CaptureRequest,
@@ -154,11 +153,15 @@ export interface Executed extends Execution {
   /** Further requests that ran in the same transaction, in order. */
   readonly others: readonly ExecutedAnswer[]
   /**
-   * Set if the write has changed too many pages for a commit in memory. `encodeDraftPart` then
-   * returns them, and the writer runs nothing until `endDraft`, or until speculative commits are
-   * aborted.
+   * Set if the pages are in a draft, which the database has to adopt. The writer runs nothing until
+   * speculative commits are aborted.
    */
-  readonly draft?: OverlayChanges | undefined
+  readonly draft?: CompleteDraft | undefined
+}
+export interface CompleteDraft {
+  readonly id: number
+  /** 16 hex digits. */
+  readonly checksum: string
 }
 export interface ExecutedAnswer {
   readonly requestId: number

@@ -76,6 +76,7 @@ export class SnapshotRegistry {
   readonly #open = new Set<OpenSnapshot>()
   readonly #remotePins = new Map<PageStore, RemotePin>()
   readonly #remoteKeptUntilMs = new WeakMap<PageStore, number>()
+  readonly #remoteKept = new Set<PageStore>()
   #sweepTimer: Timer | undefined
 
   constructor(scheduler: Scheduler, limits: NodeLimits, remote?: RemoteReaders) {
@@ -105,6 +106,12 @@ export class SnapshotRegistry {
     if (durationMs <= this.#limits.snapshotAgeMaxMs) return
     const untilMs = this.#scheduler.clock.nowMs() + durationMs + this.#limits.snapshotSweepMs
     this.#remoteKeptUntilMs.set(store, Math.max(untilMs, this.#remoteKeptUntilMs.get(store) ?? 0))
+  }
+
+  /** As `allowRemote`, for a long write, until the result is disposed. */
+  keepRemote(store: PageStore): Disposable {
+    this.#remoteKept.add(store)
+    return { [Symbol.dispose]: () => void this.#remoteKept.delete(store) }
   }
 
   remove(snapshot: OpenSnapshot): void {
@@ -182,6 +189,7 @@ export class SnapshotRegistry {
       const pin = this.#remotePins.get(store)
       if (pin?.version !== version) this.#remotePins.set(store, { version, sinceMs: nowMs })
       else if (nowMs - pin.sinceMs >= this.#limits.snapshotAgeMaxMs) {
+        if (this.#remoteKept.has(store)) continue
         if (nowMs >= (this.#remoteKeptUntilMs.get(store) ?? 0)) store.evictRemoteReaders(version)
       }
     }

@@ -57,7 +57,7 @@ export class SqlService {
   readonly #port: Port<SqlReport, SqlCommand>
   readonly #engine: Engine
   readonly #report: SendReport
-  readonly #leadership = { term: 0 }
+  readonly #leadership = { term: 0, allowsOnlineWrites: false }
   readonly #sizeLimits = new SizeLimits()
   readonly #recentCommits = new RecentCommits()
   readonly #pageFetches: PageFetches
@@ -76,7 +76,6 @@ export class SqlService {
   readonly #threads: ReaderThreads | undefined
   readonly #reads: ReadRouter
   readonly #deficits: Deficits
-  readonly #shortWrites: ShortWriteTime
   readonly #writeThreads: WriteThreads
   readonly #unsentResults: UnsentResults
   readonly #onEngineFailed: SqlServiceOptions['onEngineFailed']
@@ -164,7 +163,6 @@ export class SqlService {
 
     this.#deficits = new Deficits(clock)
     this.#unsentResults = new UnsentResults(limits)
-    this.#shortWrites = new ShortWriteTime(engine, clock, limits)
     const start = options.startWriteThread
     this.#writeThreads = new WriteThreads({ engine, scheduler, running, limits, report, start })
     const writerServices = {
@@ -185,7 +183,7 @@ export class SqlService {
       pipeline,
       deficits: this.#deficits,
       unsentResults: this.#unsentResults,
-      shortWrites: this.#shortWrites,
+      shortWrites: new ShortWriteTime(engine, clock, limits),
       threads: this.#writeThreads,
       recentCommits: this.#recentCommits,
       overriddenFunctions: options.overriddenFunctions ?? [],
@@ -289,10 +287,8 @@ export class SqlService {
 
   #receive(command: SqlCommand): void {
     this.#snapshots.onCommand()
-    if (command.kind === 'execute' || command.kind === 'query' || command.kind === 'begin') {
+    if (command.kind === 'execute' || command.kind === 'query' || command.kind === 'begin')
       this.#deficits.onRequest(command)
-      this.#shortWrites.onRequest(command.database)
-    }
     if (this.#corruption && command.kind !== 'ping') this.#refuse(command, this.#corruption)
     else this.#handle(command)
   }
@@ -392,6 +388,7 @@ export class SqlService {
         return handleDraftCommand(
           command,
           databases.find(command.database)?.writer.long,
+          (id) => databases.find(id)?.store,
           this.#report,
         )
       case 'beginEntry':
@@ -404,6 +401,8 @@ export class SqlService {
         return this.#report({ kind: 'pong' })
       case 'abortSpeculation':
         return databases.find(command.database)?.writer.abort(command.epoch)
+      case 'allowOnlineWrites':
+        return void (this.#leadership.allowsOnlineWrites = true)
       case 'setLeadership':
         return this.#setLeadership(command)
       default:

@@ -1,7 +1,7 @@
 // Runs one write request (a batch, a script or a migration) as one transaction. The SQL worker and
 // the write threads both use this code.
 
-import type { Connection, Footprint, OverlayChanges, Statement } from '@quorumlite/sqlite'
+import type { Connection, Footprint } from '@quorumlite/sqlite'
 import {
   errorToFailure,
   firstWord,
@@ -32,7 +32,8 @@ import type { RequestTimer } from '../execution/request-timer.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import { needsRunner, StatementRunner } from '../execution/statement-runner.ts'
 import type { SeenTables } from '../execution/table-guard/rebuild-guard.ts'
-import { checkMigration } from './migration-foreign-keys.ts'
+import type { CompleteDraft } from '../protocol/request-messages.ts'
+import { checkMigration, type ReadBefore } from './migration-foreign-keys.ts'
 
 const SQLITE_NOMEM = 7
 const ROW_VERBS: ReadonlySet<string> = new Set(['insert', 'replace', 'update', 'delete', 'with'])
@@ -60,11 +61,10 @@ export interface WriteOutcome {
   readonly hasCrashed?: boolean
   /** Replaces the writer's `seenTables`, unless the write has failed. */
   readonly seenTables?: SeenTables | undefined
-  /**
-   * Set if the write has changed too many pages for a commit in memory. They stay in its write
-   * thread.
-   */
-  readonly draft?: OverlayChanges
+  /** Set if the write has failed because the version on which it ran was closed. */
+  readonly lostSnapshot?: Failure | undefined
+  /** Set if the pages of the write are in a draft. */
+  readonly draft?: CompleteDraft
   /**
    * The written tables, if the write ran in a write thread. The writer's own connection does not
    * know them then. The footprint is recorded only while keys are reserved.
@@ -86,6 +86,7 @@ export function failedOutcome(failure: Failure): WriteOutcome {
     failed: true,
     lackedMemory,
     needsThread: needsThread(failure),
+    lostSnapshot: failure.code === 'SNAPSHOT_TOO_OLD' ? failure : undefined,
     hasCrashed: failure.code === 'ENGINE_FAILED',
     refusal: wasCancelled ? errorToFailure(cancelled()) : mayRunLater ? failure : undefined,
   }
@@ -129,8 +130,7 @@ export interface WriteRules {
   readonly budget: ResultBudget
   readonly temporaryBytesMax: number
   readonly timer: RequestTimer
-  /** Opens a connection that sees the state before the running request. */
-  readonly connectReader: () => Connection
+  readonly readBefore: ReadBefore
   readonly running: RunningRequest
   readonly capacity: CapacityErrors
   readonly seenTables: SeenTables | undefined
@@ -139,8 +139,6 @@ export interface WriteRules {
    * become one commit.
    */
   readonly isInThread?: boolean
-  /** Called before the request runs, if it is a single statement that runs once. */
-  readonly beforeSoleStatement?: (statement: Statement) => void
   /** These report the progress: before each statement, and before a migration is checked. */
   readonly onStatement?: (index: number) => void
   readonly onCheck?: () => void
@@ -204,7 +202,6 @@ function runAll(
 ): Uint8Array {
   const only = statements.length === 1 ? statements[0] : undefined
   const prepared = only && prepareOrdinary(writer, only)
-  if (prepared && !only.parameters.many) rules.beforeSoleStatement?.(prepared)
   const capture = ChangeCapture.of(writer)
   const hasNoRows = prepared && prepared.columns.length === 0 && !changesRows(prepared)
   if (hasNoRows && !needsRunner(prepared.sql)) {
@@ -267,7 +264,7 @@ function runMigration(
   const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
   rules.onCheck?.()
-  checkMigration(writer, writes, rules.connectReader, rules.timer)
+  checkMigration(writer, writes, rules.readBefore, rules.timer)
   progress.seenTables = runner.beforeCommit()
   // Turning the setting off makes SQLite forget the violations that it has counted.
   writer.set('defer_foreign_keys', false)

@@ -18,6 +18,7 @@ import {
 import { RequestTimer } from '../execution/request-timer.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import { SpareKeys } from '../execution/spare-keys.ts'
+import type { Contention } from '../execution/transaction-deadline.ts'
 import type { SeenTables } from '../execution/table-guard/rebuild-guard.ts'
 import type { EncodeFragmentCommand } from '../protocol/replication-messages.ts'
 import type { BeginCommand, ExecuteCommand, ExecutedAnswer } from '../protocol/request-messages.ts'
@@ -25,11 +26,14 @@ import { executeBatch, failedOutcome, type WriteOutcome } from './batch-executio
 import { CacheUpdates, REPLICATED } from './cache-updates.ts'
 import { GrowthLimits } from './growth-limits.ts'
 import { putCommit } from './put-commit.ts'
-import { estimateScan } from './scan-estimate.ts'
 import { SharedWrites } from './shared-writes.ts'
 import { SpeculativeCommits } from './speculative-commits.ts'
 import { ImportChecks } from './long-writes/import-checks.ts'
-import { LongWrite, startsInThread, type LongWriteHost } from './long-writes/long-write.ts'
+import { escapesJournal, startsInThread } from './long-writes/long-write-setup.ts'
+import { type LongWriteHost, NO_SETBACKS, type Setbacks } from './long-writes/long-write-host.ts'
+import { LongWrite } from './long-writes/long-write.ts'
+import { TransactionTables } from './long-writes/transaction-tables.ts'
+import type { ReadBefore } from './migration-foreign-keys.ts'
 import { KeyOrder } from './transactions/key-order.ts'
 import { ShortExecutor } from './transactions/short-executor.ts'
 import { UnlockedExecutor, type UnlockedExecutorHost } from './transactions/unlocked-executor.ts'
@@ -52,21 +56,22 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
   readonly cacheUpdates: CacheUpdates
   readonly keyOrder: KeyOrder
   readonly spareKeys: SpareKeys
+  readonly transactionTables: TransactionTables = new TransactionTables()
   readonly importChecks: ImportChecks = new ImportChecks(this, (task) => this.enqueue(task))
   readonly #queue: WriterQueue
   readonly #writer: WriterConnection
   readonly #shared: SharedWrites
   readonly #speculation: SpeculativeCommits
   #epoch = 0
+  #drafts = 0
   /** Is forgotten whenever the database changes in another way than by this writer's SQL. */
   seenTables: SeenTables | undefined
+  /** The transaction that holds the write lock, unless it is the long write. */
   holder: WriteTransaction | undefined
   readonly #concurrent = new Set<WriteTransaction>()
-  /**
-   * The current long write, if any. It holds the write lock from its start until its pages are in the
-   * store, or its draft has ended.
-   */
+  /** The current long write, if any. It lasts until its pages are in the store, or its draft has ended. */
   long: LongWrite | undefined
+  setbacks: Setbacks = NO_SETBACKS
   /**
    * True while the queue is paused, because the writer is being reset or waits for the next time
    * slice.
@@ -95,9 +100,9 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     this.spareKeys = new SpareKeys(services.scheduler.clock)
     this.keyOrder = new KeyOrder(services)
     this.#writer = new WriterConnection(store, this.keyOrder.reserved)
-    this.#queue = new WriterQueue(services.scheduler, services.deficits, database.id, () =>
-      this.run(),
-    )
+    const { scheduler, deficits } = services
+    const run = (): void => this.run()
+    this.#queue = new WriterQueue(scheduler, deficits, database.id, run, this.#waitsForLongWrite)
     this.#shared = new SharedWrites(this, this.#queue, this.#writer)
     this.#speculation = new SpeculativeCommits(store)
     this.cacheUpdates = new CacheUpdates(services, database.id, store)
@@ -109,10 +114,6 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     return !this.#speculation.isEmpty
   }
 
-  get speculation(): number {
-    return this.#speculation.lastNumber
-  }
-
   /** True if any request runs or waits. */
   get isBusy(): boolean {
     return this.#isRunning || Boolean(this.holder ?? this.long) || !this.#queue.isEmpty
@@ -122,8 +123,12 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     return this.#concurrent
   }
 
-  get contention(): LongWriteHost['contention'] {
-    return this.#queue.contention
+  contentionFor(transaction: WriteTransaction): Contention | undefined {
+    const { long } = this
+    if (transaction === this.holder)
+      return this.#queue.contention(long?.lock.isWanted ? long.task : undefined)
+    if (transaction !== long?.transaction) return undefined
+    return this.#queue.contentionFor(long.task, long.lock.isHeld)
   }
 
   /** True if no request runs or waits, and no commit is unpublished or partly staged. */
@@ -197,6 +202,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
   /** As `withdraw`, for one request, which may be one of coalesced writes. */
   cancel(requestId: number, why: Failure): boolean {
     this.#shared.split(this.#queue.find(requestId))
+    if (this.long?.withdrawCommit(requestId, why)) return true
     return this.withdraw((task) => task.requestId === requestId, why)
   }
 
@@ -216,8 +222,12 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
   run(): void {
     while (!this.#held && !this.#closed) {
       const isFull = this.#speculation.bytes >= this.services.limits.speculativeBytesMax
-      if (!this.isSpeculative) this.long?.start()
-      if (isFull || this.holder || this.long) return this.#queue.endQuantum()
+      if (this.long?.lock.isWanted && !this.isSpeculative && !this.holder) {
+        this.keyOrder.begin()
+        this.transactionTables.isRecording = false
+        this.long.lock.grant()
+      }
+      if (isFull || this.holder || this.long?.lock.stopsWriter) return this.#queue.endQuantum()
       this.#queue.startQuantum()
       const task = this.#queue.first
       if (!task || !this.#mayRun(task)) return
@@ -226,6 +236,10 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
       // The write has to wait for a checkpoint. The queue runs again after that.
       if (!this.growth.apply(task.kind === 'execute')) return
       this.keyOrder.begin()
+      // A transaction cannot wait once it has the lock, so the long write gives way to it instead.
+      this.long?.journal?.begin(task.kind === 'execute')
+      this.transactionTables.isRecording = task.kind !== 'execute'
+      this.#writer.changeListener = this.long?.journal?.listener
       const { traps } = this.services.engine
       this.#isRunning = true
       if (task.kind === 'putCommit') this.#runFirst()
@@ -240,6 +254,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
   publish(speculation: number): void {
     this.cacheUpdates.beforePublish(speculation)
     this.#speculation.publish(speculation)
+    this.long?.journal?.onPublished(speculation)
     this.#runAtSliceEnd()
   }
 
@@ -299,10 +314,11 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     const why = failure('TRANSACTION_LOST', 'an earlier commit was aborted')
     // A concurrent transaction has seen only committed data, so it goes on while the node leads.
     if (this.services.leadership.term === 0) this.#endConcurrent(why)
-    if (this.long?.isStarted) this.long.withdraw(() => true, failure('UNAVAILABLE', why.message))
+    if (this.holder) this.services.transactions.end(this.holder, why)
     // A long write that has not started is kept: it has no base version yet, and runs in the new
     // epoch.
-    if (this.long?.isStarted !== false) this.interrupt(why)
+    if (this.long?.isStarted) this.long.withdraw(() => true, failure('UNAVAILABLE', why.message))
+    if (this.long?.isStarted) this.#endLongWrite(why)
     this.store.abort()
     this.cacheUpdates.onSpeculationAborted()
     this.#speculation.reset()
@@ -328,21 +344,19 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
   close(why: Failure): void {
     this.#closed = true
     this.services.recentCommits.forget(this.database)
-    this.interrupt(why)
+    if (this.holder) this.services.transactions.end(this.holder, why)
+    this.#endLongWrite(why)
     this.failQueue(why)
     this.#endConcurrent(why)
     this.services.privateConnections.closeAll(this)
     this.#writer.close()
   }
 
-  interrupt(why: Failure): void {
-    if (this.holder) this.services.transactions.end(this.holder, why)
-    this.long?.stop(why)
-  }
-
   onBegun(task: BeginTask, executor: TransactionExecutor): void {
     const { requestId, transaction } = task
-    this.holder = new WriteTransaction(this, task, executor)
+    const opened = new WriteTransaction(this, task, executor)
+    if (executor === this.long) this.long.transaction = opened
+    else this.holder = opened
     const cached = task.cache?.checksum
     const begun = {
       kind: 'begun',
@@ -355,9 +369,30 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     this.services.report({ ...begun, cacheUpdate }, transferable(cacheUpdate.commits))
   }
 
-  onLongWriteEnd(): void {
-    this.long = undefined
+  beginDraft(isBlank: boolean): number {
+    const { leadership, report } = this.services
+    const number = ++this.#drafts
+    const { database } = this
+    report({
+      kind: 'draftWanted',
+      database,
+      term: leadership.term,
+      epoch: this.#epoch,
+      number,
+      isBlank,
+    })
+    return number
+  }
+
+  onLongWriteChange(): void {
+    this.#queue.regroup()
     this.#runAtSliceEnd()
+  }
+
+  onLongWriteEnd(again?: WriteTask): void {
+    this.long = undefined
+    if (again) this.#move(again)
+    this.onLongWriteChange()
   }
 
   onLocked(transaction: WriteTransaction): void {
@@ -366,6 +401,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
 
   onTransactionEnd(transaction: WriteTransaction): void {
     this.#concurrent.delete(transaction)
+    if (transaction === this.long?.transaction) this.long.transaction = undefined
     if (transaction !== this.holder) return
     this.holder = undefined
     this.#writer.endRequest()
@@ -404,9 +440,12 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     if (!outcome.failed) this.keyOrder.onCommitted(outcome.written)
     this.seenTables = outcome.seenTables ?? this.seenTables
     const { draft } = outcome
-    const result = (written && outcome.resultIfChanged) ?? outcome.result
+    const result = ((written ?? draft) && outcome.resultIfChanged) ?? outcome.result
     const pages = written?.commit.bytes ?? NO_PAGES
-    const speculation = draft ? this.#speculation.reserve() : (written?.speculation ?? 0)
+    const speculation = written?.speculation ?? 0
+    const tables = this.#writer.takeTables(outcome)
+    this.transactionTables.onCommit(tables)
+    if (written) this.long?.onOtherCommit(speculation)
     if (pages.length > 0) this.cacheUpdates.onEncoded(speculation, pages)
     report(
       {
@@ -417,7 +456,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
         term: leadership.term,
         speculation,
         pages,
-        tables: this.#writer.takeTables(outcome),
+        tables,
         isFragmented: written?.commit.fragments !== undefined,
         result,
         others,
@@ -427,8 +466,29 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     )
   }
 
-  readonly #connectReader = (): Connection =>
-    connectOrRefuse(() => this.store.connect({ view: 'speculative', profile: 'reader' }))
+  readonly #readBefore: ReadBefore = (read) => {
+    using reader = connectOrRefuse(() =>
+      this.store.connect({ view: 'speculative', profile: 'reader' }),
+    )
+    return read(reader)
+  }
+
+  readonly #waitsForLongWrite = (task: WriterTask): boolean => {
+    const { long } = this
+    if (!long) return false
+    const isTransaction = task.kind === 'begin' || (task.kind === 'turn' && !task.isPatient)
+    return task.waitsFor === long || (isTransaction && long.holdsTransactions)
+  }
+
+  #waitForLongWrite(task: WriterTask): void {
+    this.#queue.push(Object.assign(task, { waitsFor: this.long! }))
+  }
+
+  #endLongWrite(why: Failure): void {
+    const { long } = this
+    if (long?.transaction) this.services.transactions.end(long.transaction, why)
+    long?.stop(why)
+  }
 
   #dropIfExpired(first: WriterTask): boolean {
     if (first.kind !== 'execute' || first.expiresAtMs === undefined) return false
@@ -493,6 +553,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     if (running.signals.isCancelled(task.requestId))
       return this.#refuse(task, errorToFailure(cancelled()))
     if (task.kind === 'turn') return task.run(this.#writer.connection)
+    if (this.long && escapesJournal(task)) return this.#waitForLongWrite(task)
     if (task.kind === 'putCommit' || task.kind === 'import') this.seenTables = undefined
     if (task.kind === 'putCommit') {
       this.keyOrder.reserved.clear()
@@ -519,17 +580,18 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
             budget: unsentResults.budgetFor(task, batch.statements[0]),
             temporaryBytesMax: limits.temporaryBytesMax,
             timer: new RequestTimer(scheduler.clock, running, { ms }),
-            connectReader: this.#connectReader,
+            readBefore: this.#readBefore,
             running,
             capacity: this.growth,
             seenTables: this.seenTables,
-            beforeSoleStatement: (statement) =>
-              shortWrites.limitScan(() => estimateScan(connection, statement, this.store)),
           })
         const outcome = this.keyOrder.record(() => shortWrites.limit(startedMs, run))
         running.protect()
-        running.statements.endAttempt(!outcome.needsThread, scheduler.clock.nowMs() - startedMs)
-        if (!outcome.needsThread) this.conclude(task, outcome)
+        const isBlocked = outcome.failed && this.long?.journal?.hasMetLock === true
+        const isFinal = !outcome.needsThread && !isBlocked
+        running.statements.endAttempt(isFinal, scheduler.clock.nowMs() - startedMs)
+        if (isFinal) this.conclude(task, outcome)
+        else if (!outcome.needsThread) this.#waitForLongWrite(task)
         else if (task.runsAgain || !shortWrites.wasStarved) this.#move(task)
         else this.#queue.putBack(Object.assign(task, { runsAgain: true }))
         return this.#writer.endRequest()
@@ -542,7 +604,10 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
   }
 
   #move(task: WriteTask): void {
+    if (task.kind === 'execute') task.needsThread = true
+    if (this.long) return this.#waitForLongWrite(task)
     this.long = new LongWrite(this, task)
+    this.long.start()
   }
 
   conclude(task: WriterTask, outcome: WriteOutcome): void {

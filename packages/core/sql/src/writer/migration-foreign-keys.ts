@@ -8,6 +8,9 @@ import {
 } from '@quorumlite/wire'
 import type { RequestTimer } from '../execution/request-timer.ts'
 
+/** Calls `read` with a connection that sees the state before the running request. */
+export type ReadBefore = <T>(read: (reader: Connection) => T) => T
+
 /**
  * Checks the foreign keys that a migration can have violated, before its commit. The state before it
  * is read only if there are faults, on a second connection, which does not see the open transaction.
@@ -17,13 +20,13 @@ import type { RequestTimer } from '../execution/request-timer.ts'
 export function checkMigration(
   writer: Connection,
   writes: MigrationWrites,
-  connectReader: () => Connection,
+  readBefore: ReadBefore,
   timer: RequestTimer,
 ): void {
   const tables = runQueries(writer, writes.affectedTables(), timer)
   const after = runQueries(writer, readForeignKeyFaults(tables), timer)
   if (!hasFaults(after)) return
-  using reader = connectReader()
-  const fault = findNewFault(runQueries(reader, readForeignKeyFaults(tables), timer), after)
+  const before = readBefore((reader) => runQueries(reader, readForeignKeyFaults(tables), timer))
+  const fault = findNewFault(before, after)
   if (fault) throw fault
 }

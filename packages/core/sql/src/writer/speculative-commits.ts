@@ -22,10 +22,6 @@ export class SpeculativeCommits {
     this.#store = store
   }
 
-  get lastNumber(): number {
-    return this.#lastNumber
-  }
-
   get isEmpty(): boolean {
     return this.#inFlight.length === 0
   }
@@ -51,11 +47,6 @@ export class SpeculativeCommits {
     this.#inFlight.push({ speculation, bytes, fragments })
     this.#bytes += bytes
     return { speculation, commit }
-  }
-
-  /** Takes the next number for a draft, which is not a commit of the store. */
-  reserve(): number {
-    return ++this.#lastNumber
   }
 
   /** The fragments of a commit; undefined if it is not waiting any more. */

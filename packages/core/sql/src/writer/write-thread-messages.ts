@@ -1,4 +1,4 @@
-import type { OverlayChanges, StoreAddress } from '@quorumlite/sqlite'
+import type { OverlayChanges, SharedVersion, StoreAddress } from '@quorumlite/sqlite'
 import type { Failure, Statement, StatementBatch, KeyRange } from '@quorumlite/wire'
 import type { TimeLimit } from '../execution/request-timer.ts'
 import type { SeenTables } from '../execution/table-guard/rebuild-guard.ts'
@@ -25,6 +25,37 @@ export interface LongWriteSetup {
   readonly seenTables: SeenTables | undefined
 }
 
+/** How a write beside which others may continue is planned. */
+export interface Attempt {
+  /** If false, the write locks all tables that it uses. */
+  readonly mayReplay: boolean
+  readonly isRetry: boolean
+}
+
+/** What other writes must not change while a long write runs. */
+export interface TableLocks {
+  /** The root pages of the locked tables. See `ChangeListener` for two special ones. */
+  readonly roots: readonly number[]
+  readonly names: readonly string[]
+  /** Whether any of these tables has many rows. */
+  readonly isLarge: boolean
+  /** By the root page of each table, the number of columns in its key. It is 0 for a rowid. */
+  readonly keyLengths: ReadonlyMap<number, number>
+}
+
+/** A rowid, or the cells of a primary key with one character for each byte. */
+export type ChangedKey = bigint | string
+/** The rows that may have changed, by the root page of their table. */
+export type ChangedKeys = Map<number, Set<ChangedKey> | 'all'>
+
+export function mergeKeys(into: ChangedKeys, keys: ChangedKeys): void {
+  for (const [root, added] of keys) {
+    const known = into.get(root)
+    if (!known || added === 'all') into.set(root, added)
+    else if (known !== 'all') for (const key of added) known.add(key)
+  }
+}
+
 interface Request {
   readonly requestId: number
   /**
@@ -35,18 +66,31 @@ interface Request {
 }
 
 /**
- * Commands of the SQL worker to a write thread. A command with a `setup` starts a write, and `end`
- * finishes it.
+ * Commands of the SQL worker to a write thread. `execute`, `plan`, `check`, `import` and `begin`
+ * start a write, and `end` finishes it. See docs/internals/long-writes.md for the order of the others.
  */
 export type WriteThreadCommand =
   | (Request & { kind: 'execute'; setup: LongWriteSetup; batch: StatementBatch })
   | (Request & { kind: 'check'; setup: LongWriteSetup; file: UploadedFile })
   | (Request & { kind: 'import'; setup: LongWriteSetup; file: UploadedFile })
-  | (Request & { kind: 'begin'; setup: LongWriteSetup })
+  | (Request & { kind: 'plan'; setup: LongWriteSetup; batch: StatementBatch; online: Attempt })
+  | (Request & { kind: 'open'; setup: LongWriteSetup })
+  | (Request & { kind: 'build' })
+  | (Request & { kind: 'begin'; setup: LongWriteSetup; online: Attempt | undefined })
   | (Request & { kind: 'step'; statement: Statement })
+  | (Request & { kind: 'resume' })
+  | { kind: 'note'; keys: ChangedKeys }
+  /** With a `draft`, the changes are replayed on that. Otherwise, in the open transaction. */
+  | (Request & { kind: 'catchUp'; version: SharedVersion; draft: DraftRound | undefined })
+  | (Request & { kind: 'finish' })
   | (Request & { kind: 'commit' })
   | (Request & { kind: 'encode'; onBlank: boolean })
   | { kind: 'end' }
+
+export interface DraftRound {
+  readonly store: StoreAddress
+  readonly isLast: boolean
+}
 
 /**
  * The outcome of a write in a write thread. The written pages stay in the thread until `encode`;
@@ -64,7 +108,18 @@ export interface WriteThreadAnswers {
   /** The outcome of loading a file that has passed its check. */
   readonly import: Concluded
   readonly begin: { readonly failure?: Failure }
-  readonly step: StepOutcome
+  /** `locks` is undefined if all other writes have to wait. `execute` then runs the batch. */
+  readonly plan: { readonly locks: TableLocks | undefined }
+  /** Fixes the version on which `build` runs the planned batch. */
+  readonly open: { readonly gap?: Failure | undefined }
+  readonly build: Concluded
+  /** If the statement needs other locks, it runs only with `resume`. */
+  readonly step: StepOutcome | { readonly locks: TableLocks | undefined }
+  readonly resume: StepOutcome
+  readonly note: Record<string, never>
+  readonly catchUp: Concluded | { readonly gap: Failure }
+  /** Completes a write beside which no other has committed. */
+  readonly finish: Concluded
   readonly commit: Concluded
   /** The next written pages as an encoded commit: see `Overlay.encodeNext`. */
   readonly encode: { readonly pages?: Uint8Array | undefined; readonly failure?: Failure }

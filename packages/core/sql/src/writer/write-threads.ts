@@ -118,7 +118,7 @@ export class WriteThreads {
     if (this.#threads.size >= limits.writeThreads) return undefined
     const reader = engine.attachReader()
     const started = start({ reader, limits, signals: running.signals.buffer })
-    const thread = new WriteThread(this.#options, started)
+    const thread = new WriteThread(this.#options, reader, started)
     this.#threads.add(thread)
     const onEnded = (cause: Error): void => {
       this.#threads.delete(thread)
@@ -136,6 +136,8 @@ export class WriteThreads {
 /** The SQL worker's end of a write thread. */
 export class WriteThread {
   user: ThreadUser | undefined
+  /** The number that `attachReader` returned. */
+  readonly reader: number
   readonly #options: WriteThreadsOptions
   readonly #started: StartedWriteThread
   /** The listeners for the commands that have no answer yet, in the order of the commands. */
@@ -143,7 +145,8 @@ export class WriteThread {
   #timer: Timer | undefined
   #isTerminated = false
 
-  constructor(options: WriteThreadsOptions, started: StartedWriteThread) {
+  constructor(options: WriteThreadsOptions, reader: number, started: StartedWriteThread) {
+    this.reader = reader
     this.#options = options
     this.#started = started
     started.port.onBatch((batch) => options.scheduler.runAll(batch, (it) => this.#onReport(it)))

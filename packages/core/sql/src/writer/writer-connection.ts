@@ -1,5 +1,5 @@
 import assert from 'node:assert'
-import type { Connection, KeySource, PageStore } from '@quorumlite/sqlite'
+import type { ChangeListener, Connection, KeySource, PageStore } from '@quorumlite/sqlite'
 import { TABLE_LIST_UNITS_MAX, type TableList } from '@quorumlite/wire'
 import type { WriteOutcome } from './batch-execution.ts'
 
@@ -22,6 +22,8 @@ export function resetForNextRequest(connection: Connection): void {
  * after speculative commits were aborted. Its settings are reset after each request.
  */
 export class WriterConnection {
+  /** Set while a long write has to learn which rows change. */
+  changeListener: ChangeListener | undefined
   readonly #store: PageStore
   readonly #keys: { readonly source: KeySource | undefined }
   #connection: Connection | undefined
@@ -45,6 +47,7 @@ export class WriterConnection {
       })
     }
     this.#connection.keySource = this.#keys.source
+    this.#connection.changeListener = this.changeListener
     return this.#connection
   }
 

@@ -53,6 +53,8 @@ export type WriterTask = (
      * only retry.
      */
     runsAgain?: boolean
+    /** The long write whose end the task has to wait for. */
+    waitsFor?: object
   }
 
 export type ExecuteTask = Extract<WriterTask, { kind: 'execute' }>
@@ -82,11 +84,12 @@ export class WriterQueue {
   readonly #deficits: Deficits
   readonly #database: number
   readonly #onRunnable: () => void
+  readonly #isBlocked: (task: WriterTask) => boolean
   #tasks: WriterTask[] = []
   #head = 0
   /**
    * The tasks that are held back, because their stream is in `#suspended` or their account is in
-   * `#inDeficit`.
+   * `#inDeficit`, or because a long write blocks them.
    */
   readonly #held: WriterTask[] = []
   /** The streams whose client has to read a large result before their next task runs. */
@@ -105,8 +108,15 @@ export class WriterQueue {
   #largeStartedAtMs: number | undefined
   #isQuantumOver = false
 
-  /** `onRunnable` is called at the end of a deficit. */
-  constructor(scheduler: Scheduler, deficits: Deficits, database: number, onRunnable: () => void) {
+  /** `onRunnable` is called at the end of a deficit. Call `regroup` when `isBlocked` changes. */
+  constructor(
+    scheduler: Scheduler,
+    deficits: Deficits,
+    database: number,
+    onRunnable: () => void,
+    isBlocked: (task: WriterTask) => boolean,
+  ) {
+    this.#isBlocked = isBlocked
     this.#scheduler = scheduler
     this.#deficits = deficits
     this.#database = database
@@ -117,14 +127,16 @@ export class WriterQueue {
     return this.first === undefined && this.#held.length === 0 && this.#suspended.size === 0
   }
 
-  /** Who waits, besides the stream whose task ran last. */
-  get contention(): Contention {
-    const others = this.#tasks
-      .slice(this.#head)
-      .filter((task) => task.stream !== this.#lastStream && !('isPatient' in task))
-    if (others.length === 0) return 'nobody'
-    const isShared = others.some(({ principal = 0 }) => principal !== this.#lastPrincipal)
-    return isShared ? 'another principal' : 'another client'
+  /** Who waits, besides the stream whose task ran last. `first` is a task that is not queued. */
+  contention(first: WriterTask | undefined): Contention {
+    const last = { stream: this.#lastStream, principal: this.#lastPrincipal }
+    return contentionOf([...(first ? [first] : []), ...this.#tasks.slice(this.#head)], last)
+  }
+
+  /** Who waits for a long write, besides its own stream. */
+  contentionFor(owner: FromStream, holdsLock: boolean): Contention {
+    const queued = holdsLock ? this.#tasks.slice(this.#head) : []
+    return contentionOf([...queued, ...this.#held.filter(this.#isBlocked)], owner)
   }
 
   get first(): WriterTask | undefined {
@@ -195,9 +207,9 @@ export class WriterQueue {
   }
 
   push(task: WriterTask): void {
-    const tasks =
-      this.#suspended.has(task.stream) || this.hasDeficit(task) ? this.#held : this.#tasks
-    tasks.push(task)
+    const isHeld =
+      this.#suspended.has(task.stream) || this.hasDeficit(task) || this.#isBlocked(task)
+    ;(isHeld ? this.#held : this.#tasks).push(task)
   }
 
   /** Ends the current quantum. Called when the writer pauses because of the task that ran last. */
@@ -222,16 +234,16 @@ export class WriterQueue {
   suspend(stream: number | undefined): void {
     if (stream === undefined) return
     this.#suspended.add(stream)
-    this.#regroup()
+    this.regroup()
   }
 
   resume(stream: number): void {
-    if (this.#suspended.delete(stream)) this.#regroup()
+    if (this.#suspended.delete(stream)) this.regroup()
   }
 
   resumeAll(): void {
     this.#suspended.clear()
-    this.#regroup()
+    this.regroup()
   }
 
   putBack(task: WriterTask): void {
@@ -263,10 +275,16 @@ export class WriterQueue {
     return undefined
   }
 
+  /** Decides again which tasks are held back. */
+  regroup(): void {
+    for (const task of this.drain()) this.push(task)
+  }
+
   drain(): WriterTask[] {
     const waiting = [...this.#tasks.slice(this.#head), ...this.#held.splice(0)]
     this.#restart([])
-    return waiting
+    // A task that waits for a long write has been at the head of the queue before.
+    return moveBack(waiting, ({ waitsFor }) => !waitsFor)
   }
 
   /**
@@ -286,25 +304,28 @@ export class WriterQueue {
   readonly #waitFor = (account: Account, leftMs: number): void => {
     if (this.#inDeficit.has(account)) return
     this.#inDeficit.add(account)
-    this.#regroup()
+    this.regroup()
     this.#scheduler.setTimer(Math.ceil(leftMs), () => {
       const { length } = this.#held
       this.#inDeficit.delete(account)
-      this.#regroup()
+      this.regroup()
       if (this.#held.length === length) return
       this.#hasWaited = true
       this.#onRunnable()
     })
   }
 
-  #regroup(): void {
-    for (const task of this.drain()) this.push(task)
-  }
-
   #restart(tasks: WriterTask[]): void {
     this.#tasks = tasks
     this.#head = 0
   }
+}
+
+function contentionOf(tasks: readonly WriterTask[], holder: FromStream): Contention {
+  const others = tasks.filter((task) => task.stream !== holder.stream && !('isPatient' in task))
+  if (others.length === 0) return 'nobody'
+  const isShared = others.some(({ principal = 0 }) => principal !== (holder.principal ?? 0))
+  return isShared ? 'another principal' : 'another client'
 }
 
 function moveBack(tasks: WriterTask[], matches: (task: WriterTask) => boolean): WriterTask[] {

@@ -34,9 +34,9 @@ export interface WriterServices {
   readonly sizeLimits: SizeLimits
   /**
    * `term` is the term in which this node leads. It is 0 if the node does not lead, and writer
-   * queues then pause.
+   * queues then pause. `allowsOnlineWrites` is false while an older node could not follow them.
    */
-  readonly leadership: { readonly term: number }
+  readonly leadership: { readonly term: number; readonly allowsOnlineWrites: boolean }
   /**
    * Whether writes may run on top of commits that are not published yet. If false, each commit is
    * published before the next request runs, which is slow and serves as a reference in tests.

@@ -1,4 +1,5 @@
 // The interface of one SQLite connection on a page store. wasm-connection.ts implements it.
+import type { ChangeListener } from '../module/change-listener.ts'
 import type { KeySource } from '../module/key-source.ts'
 import type { Setting } from './statement-kind.ts'
 import type { Statement } from './statement-types.ts'
@@ -70,6 +71,8 @@ export interface Connection extends Disposable {
   readonly isResettable: boolean
   /** Chooses the keys of new rows instead of SQLite. `resetRequestState` leaves it in place. */
   keySource: KeySource | undefined
+  /** Set it before each transaction, which forgets that the listener has refused a commit. */
+  changeListener: ChangeListener | undefined
 
   /** Prepares the first statement of `sql` from `fromOffset` on. Throws SqliteError. */
   prepare(sql: string, fromOffset?: number): Prepared
@@ -136,6 +139,11 @@ export interface Connection extends Disposable {
    * function would otherwise count as having read anything.
    */
   inspectSchema<T>(inspect: () => T): T
+  /**
+   * Calls `replay` with foreign keys, change capture and all but temporary triggers turned off. Its
+   * statements do not count for changes() and last_insert_rowid().
+   */
+  replaying<T>(replay: () => T): T
   /**
    * Whether SQL text may contain BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE. Default: false;
    * `unrestricted`: true.

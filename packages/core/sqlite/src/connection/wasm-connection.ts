@@ -18,6 +18,7 @@ import {
   SQLITE_ROW,
   SQLITE_TOOBIG,
 } from '../module/abi.ts'
+import type { ChangeListener } from '../module/change-listener.ts'
 import type { KeySource } from '../module/key-source.ts'
 import type { Runtime } from '../module/runtime.ts'
 import { limitConnection, ROW_BYTES_MAX } from './connection-limits.ts'
@@ -68,6 +69,7 @@ export class WasmConnection implements Connection, StatementConnection {
   #allowTransactions: boolean
   #hasTemporaryObjects = false
   #keySource: KeySource | undefined
+  #changeListener: ChangeListener | undefined
   /**
    * Whether the four fields below match SQLite's state. False after a call of SQLite that does not
    * report that state.
@@ -132,6 +134,16 @@ export class WasmConnection implements Connection, StatementConnection {
     if (!source !== !this.#keySource && !this.closed)
       this.runtime.exports.ql_conn_choose_keys(this.#pointer, Number(source !== undefined))
     this.#keySource = source
+  }
+
+  get changeListener(): ChangeListener | undefined {
+    return this.#changeListener
+  }
+
+  set changeListener(listener: ChangeListener | undefined) {
+    if ((listener ?? this.#changeListener) && !this.closed)
+      this.runtime.exports.ql_conn_report_changes(this.#pointer, Number(listener !== undefined))
+    this.#changeListener = listener
   }
 
   lastInsertRowid(): number | bigint {
@@ -259,6 +271,16 @@ export class WasmConnection implements Connection, StatementConnection {
       return inspect()
     } finally {
       if (!this.closed) this.runtime.exports.ql_footprint_enable(wasRecording)
+    }
+  }
+
+  replaying<T>(replay: () => T): T {
+    this.runtime.exports.ql_conn_set_replaying(this.usePointer(), 1)
+    try {
+      return replay()
+    } finally {
+      if (!this.closed) this.runtime.exports.ql_conn_set_replaying(this.#pointer, 0)
+      this.invalidateState()
     }
   }
 

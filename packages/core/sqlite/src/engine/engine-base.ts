@@ -4,10 +4,12 @@ import { ROW_BYTES_MAX } from '../connection/connection-limits.ts'
 import { POLL_EVERY_STEPS } from '../connection/connection-limits.ts'
 import { DefinedFunctions } from '../functions/defined-functions.ts'
 import type { FunctionDefinition } from '../functions/definition-types.ts'
-import { type Pointer, PAGE_BYTES } from '../module/abi.ts'
+import { type Pointer, PAGE_BYTES, SQLITE_OK } from '../module/abi.ts'
 import { endFootprint, type Footprint } from '../module/footprint.ts'
 import type { StatementInputs } from '../module/instantiate.ts'
 import type { RunObserver } from '../module/run-observer.ts'
+import { pageStoreError } from '../page-store/page-store-error.ts'
+import type { PageStore } from '../page-store/page-store-types.ts'
 import { type PageStoreOwner, WasmPageStore } from '../page-store/wasm-page-store.ts'
 import type { PageSource, Runtime } from '../module/runtime.ts'
 import type { WebAssemblyMemory, WebAssemblyModule } from '../module/web-assembly.ts'
@@ -102,6 +104,13 @@ export interface EngineBase extends Disposable {
    */
   setPageSource(source: PageSource | undefined): void
   readonly pageSource: PageSource | undefined
+  /**
+   * Creates an empty store, which cannot be read until it has a page 1: restore `blankPage1()` or a
+   * whole database. Throws PageStoreError EXISTS.
+   */
+  createStore(name: string): PageStore
+  /** Page 1 of an empty database in WAL mode. */
+  blankPage1(): Uint8Array
   memoryUsage(): MemoryUsage
   /** Allocations fail if the memory would grow beyond this limit. */
   setMemoryLimit(bytes: number): void
@@ -184,6 +193,23 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
 
   get pageSource(): PageSource | undefined {
     return this.#runtime.pageSource
+  }
+
+  createStore(name: string): PageStore {
+    this.#runtime.assertOpen()
+    const { exports, heap } = this.#runtime
+    const code = exports.ql_store_create(heap.writeText(name).address, heap.out)
+    if (code !== SQLITE_OK) throw pageStoreError(code, `create the store ${name}`)
+    heap.refresh()
+    return this.adopt(heap.u32(heap.out), name)
+  }
+
+  blankPage1(): Uint8Array {
+    this.#runtime.assertOpen()
+    const { exports, heap } = this.#runtime
+    const page = heap.scratch(PAGE_BYTES)
+    exports.ql_blank_page1(page)
+    return heap.readBytes(page, PAGE_BYTES)
   }
 
   memoryUsage(): MemoryUsage {

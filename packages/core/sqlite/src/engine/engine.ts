@@ -4,7 +4,7 @@ import { PAGE_BYTES, ROOT_BYTES, SQLITE_OK } from '../module/abi.ts'
 import { type EngineBase, type EngineOptions, WasmEngineBase } from './engine-base.ts'
 import { PageStoreError } from '../errors.ts'
 import { isShared, loadModule } from '../module/instantiate.ts'
-import { copyIn, pageStoreError } from '../page-store/page-store-error.ts'
+import { copyIn } from '../page-store/page-store-error.ts'
 import { type EngineSharing, loadPageReader } from '../module/page-reader.ts'
 import { instantiateReader, type ReaderEngine } from './reader-engine.ts'
 import type { ScratchFile } from '../module/scratch-handles.ts'
@@ -14,13 +14,6 @@ import type { WebAssemblyModule } from '../module/web-assembly.ts'
 
 /** Every method throws ClosedError once the engine was disposed, or its module failed. */
 export interface Engine extends EngineBase {
-  /**
-   * Creates an empty store, which cannot be read until it has a page 1: restore `blankPage1()` or a
-   * whole database. Throws PageStoreError EXISTS.
-   */
-  createStore(name: string): PageStore
-  /** Page 1 of an empty database in WAL mode. */
-  blankPage1(): Uint8Array
   /** The hash of a page of 4096 bytes: 8 bytes, which depend on the page number. */
   hashPage(pgno: number, page: Uint8Array): Uint8Array
   /**
@@ -120,23 +113,6 @@ class WasmEngine extends WasmEngineBase implements Engine {
     if (isShared(memory) || modules)
       this.#sharing = { memory, address: runtime.exports.ql_share() >>> 0 }
     if (isShared(memory)) this.sharing = this.#sharing
-  }
-
-  createStore(name: string): PageStore {
-    this.#runtime.assertOpen()
-    const { exports, heap } = this.#runtime
-    const code = exports.ql_store_create(heap.writeText(name).address, heap.out)
-    if (code !== SQLITE_OK) throw pageStoreError(code, `create the store ${name}`)
-    heap.refresh()
-    return this.adopt(heap.u32(heap.out), name)
-  }
-
-  blankPage1(): Uint8Array {
-    this.#runtime.assertOpen()
-    const { exports, heap } = this.#runtime
-    const page = heap.scratch(PAGE_BYTES)
-    exports.ql_blank_page1(page)
-    return heap.readBytes(page, PAGE_BYTES)
   }
 
   matchesHash(pgno: number, page: Uint8Array, hash: Uint8Array): boolean {

@@ -60,8 +60,7 @@ export interface ReaderStore extends AttachableStore, Disposable {
    */
   keepVersion(): Disposable
   /**
-   * Begins to write on top of the committed version. An engine has one overlay at a time, and
-   * disposing the overlay closes all connections of the engine.
+   * Begins to write on top of the committed version. An engine has one overlay at a time.
    */
   beginOverlay(options: OverlayOptions): Overlay
 }

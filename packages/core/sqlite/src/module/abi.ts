@@ -199,6 +199,8 @@ export interface Exports {
   ql_footprint_end(): Pointer
   ql_conn_has_inserted(connection: Pointer): number
   ql_conn_choose_keys(connection: Pointer, chooses: number): void
+  ql_conn_report_changes(connection: Pointer, reports: number): void
+  ql_conn_set_replaying(connection: Pointer, on: number): void
   ql_conn_allow_temp(connection: Pointer, pagesMax: number): void
   ql_conn_temp_limit(connection: Pointer): number
   ql_conn_take_written(connection: Pointer, names: Pointer): number

@@ -48,6 +48,14 @@ export interface InstantiateOptions {
   readonly callFunction: HostFunctionCall
   /** Returns the key for a new row: see wasm/src/sql/generated-keys.h. It must not throw. */
   readonly newKey: (connection: Pointer, table: Pointer, flags: number, key: bigint) => bigint
+  /** Returns 0 to refuse the commit: see wasm/src/sql/row-journal.h. It must not throw. */
+  readonly rowChanged: (
+    connection: Pointer,
+    root: number,
+    rowid: bigint,
+    record: Pointer,
+    bytes: number,
+  ) => number
   /** Reads a page that is not in memory: see wasm/src/base/wasm-imports.h. It must not throw. */
   readonly readPage: (root: Pointer, pgno: number, hash: Pointer, page: Pointer) => number
   /** Set in a reader engine, which reads the pages of another instance. */
@@ -142,6 +150,7 @@ export function instantiate(options: InstantiateOptions): Instance {
       may_read_deleted: (): number => Number(options.mayReadDeleted?.() ?? true),
       call_function: options.callFunction,
       new_key: options.newKey,
+      row_changed: options.rowChanged,
       read_page: options.readPage,
       random: (address: number, bytes: number): void => {
         const kept = options.keptInputs()

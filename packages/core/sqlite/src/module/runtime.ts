@@ -9,6 +9,7 @@ import {
   ROOT_BYTES,
   SQLITE_MISUSE,
 } from './abi.ts'
+import type { ChangeListener } from './change-listener.ts'
 import { ClosedError, type ClosedReason, SqliteError } from '../errors.ts'
 import { Heap } from './heap.ts'
 import { type InstantiateOptions, instantiate, type StatementInputs } from './instantiate.ts'
@@ -22,6 +23,7 @@ export type RuntimeOptions = Omit<
   | 'keptInputs'
   | 'mayReadDeleted'
   | 'newKey'
+  | 'rowChanged'
   | 'poll'
   | 'watchdog'
   | 'callFunction'
@@ -90,7 +92,11 @@ export class Runtime {
   /** The open connections, by address. */
   readonly connections: Map<
     Pointer,
-    { abandon(): void; readonly keySource?: KeySource | undefined }
+    {
+      abandon(): void
+      readonly keySource?: KeySource | undefined
+      readonly changeListener?: ChangeListener | undefined
+    }
   > = new Map()
   /** The number of traps so far. */
   traps = 0
@@ -111,6 +117,13 @@ export class Runtime {
       newKey: (connection, table, flags, key) => {
         const source = this.connections.get(connection >>> 0)?.keySource
         return source?.(toNewKey(this.heap.readText(table >>> 0)!, flags, key)) ?? key
+      },
+      rowChanged: (connection, root, rowid, record, bytes) => {
+        const listener = this.connections.get(connection >>> 0)?.changeListener
+        if (bytes > 0) this.heap.refresh()
+        const at = record >>> 0
+        const key = bytes > 0 ? this.heap.u8.subarray(at, at + bytes) : rowid
+        return Number(listener?.(root >>> 0, bytes < 0 ? undefined : key) ?? true)
       },
       readPage: (root, pgno, hash, page) =>
         this.#readPage(root >>> 0, pgno, hash >>> 0, page >>> 0),

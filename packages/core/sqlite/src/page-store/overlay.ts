@@ -68,6 +68,7 @@ export class Overlay implements Disposable {
    */
   readonly connection: Connection
   readonly #runtime: Runtime
+  readonly #abandon: () => void
 
   /** Throws SqliteError, PageStoreError, ScratchError. */
   constructor(store: WasmPageStore, options: OverlayOptions) {
@@ -76,6 +77,7 @@ export class Overlay implements Disposable {
     const connection = store.connect({ view: 'committed', profile })
     this.connection = connection
     this.#runtime = store.runtime
+    this.#abandon = () => connection.abandon()
     store.runtime.interrupts.begin()
     store.runtime.scratch.next = file?.content
     try {
@@ -137,7 +139,7 @@ export class Overlay implements Disposable {
   [Symbol.dispose](): void {
     const runtime = this.#runtime
     if (!this.connection.closed && this.connection.autocommit) this.connection[Symbol.dispose]()
-    for (const open of runtime.connections.values()) open.abandon()
+    else this.#abandon()
     if (runtime.closedReason === undefined) runtime.exports.ql_overlay_discard()
     runtime.scratch.reset()
   }

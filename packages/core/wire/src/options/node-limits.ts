@@ -227,12 +227,8 @@ export const FIXED_LIMITS = {
   importCompileMs: 500,
   /** A query that takes longer in the SQL worker starts again in a reader thread. */
   shortReadMs: 2,
-  /**
-   * A write that takes longer in the SQL worker starts again in a write thread. `shortWriteMs`
-   * applies while other databases are in use, and `loneWriteMs` otherwise.
-   */
+  /** A write that takes longer in the SQL worker starts again in a write thread. */
   shortWriteMs: times(1 / 20, 'statementTimeLimitMs') as Value,
-  loneWriteMs: times(3 / 4, 'statementTimeLimitMs') as Value,
   /**
    * Like `shortWriteMs`, but in steps of SQLite's virtual machine. Simulations need this, because
    * their clock stands still during a statement.

@@ -155,12 +155,6 @@ export class CommitProposer {
       this.#options.sql.send({ kind: 'releaseResult', request })
   }
 
-  /** Releases the result of a write that is not committed, and that its client does not get. */
-  discardResult(write: PendingWrite, executed: Executed): void {
-    this.releaseResult(executed)
-    this.#resumeStream(write, executed.database)
-  }
-
   /** Proposes an operation on the replicated tables, for which no SQL is run. */
   proposeMetadata(write: PendingWrite, body: EntryPayload['body'], retry: Retry): void {
     this.proposeInternal(body, {

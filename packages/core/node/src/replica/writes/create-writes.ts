@@ -63,6 +63,7 @@ export function createWrites(
     clock,
     limits,
     blank,
+    onFailure,
   })
   return new WriteService({
     raft,

@@ -1,12 +1,18 @@
 import { type Clock, sleep } from '@quorumlite/runtime'
-import type { Executed, PublishedIndex, SqlClient, Started } from '@quorumlite/sql'
+import type {
+  DraftPart,
+  DraftWanted,
+  Executed,
+  PublishedIndex,
+  SqlClient,
+  Started,
+} from '@quorumlite/sql'
 import {
   COMMIT_HEADER,
   QuorumliteError,
   checksumFromHex,
+  errorToFailure,
   readCommitField,
-  readCommitHeader,
-  type AdoptDraft,
 } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { ApplyResult } from '../state-machine/apply-result.ts'
@@ -29,10 +35,11 @@ export interface DraftProposerOptions {
   readonly clock: Clock
   readonly limits: NodeLimits
   readonly blank: Started
+  readonly onFailure: (cause: unknown) => void
 }
 
 /**
- * While other databases are written, each part of a draft is followed by a pause of this many times
+ * While other writes commit, each part of a draft is followed by a pause of this many times
  * the part's duration.
  */
 const PAUSE_RATIO = 2
@@ -52,10 +59,9 @@ const NO_REQUEST = {
 }
 
 /**
- * Commits writes whose changed pages are too large for memory. The pages are sent in parts, as
- * ordinary commits of a draft, so checkpoints and snapshots continue between them. Only the final
- * adoption of the draft changes the database and records the result. Until then, the write can fail
- * without a trace.
+ * Replicates the pages of long writes in parts, as ordinary commits of a draft, so checkpoints and
+ * snapshots continue between them. Only the final adoption of the draft changes the database and
+ * records the result. Until then, the write can fail without a trace.
  */
 export class DraftProposer {
   readonly #options: DraftProposerOptions
@@ -64,6 +70,7 @@ export class DraftProposer {
   constructor(options: DraftProposerOptions) {
     this.#options = options
     options.sql.on('batchEnd', () => this.tick())
+    options.sql.on('draftWanted', (wanted) => void this.#replicate(wanted).catch(options.onFailure))
   }
 
   /** Wakes the running drafts, so that each checks whether it can continue. */
@@ -71,59 +78,60 @@ export class DraftProposer {
     for (const transfer of this.#running) transfer.wake()
   }
 
-  /**
-   * Replicates the pages of a write as a draft, and then proposes its adoption. `fail` is called if
-   * the write has changed nothing and is not to be retried by this node.
-   */
-  async propose(
-    write: PendingWrite,
-    executed: Executed,
-    retry: Retry,
-    fail: (error: QuorumliteError) => void,
-  ): Promise<void> {
-    const { sql, pending, epochs, commits } = this.#options
-    const { database, term, speculation } = executed
-    const transfer = new DraftTransfer(this.#options, executed)
-    this.#running.add(transfer)
-    write.draft = transfer
-    let pagesLeft = 0
-    for (const { pagesTotal, pagesDone } of this.#running) pagesLeft += pagesTotal - pagesDone
-    let error: QuorumliteError | undefined
-    try {
-      const draft = await transfer.run(pagesLeft)
-      transfer.assertWanted()
+  /** Proposes that the database adopts the draft of a write, whose parts are all proposed. */
+  adopt(write: PendingWrite, executed: Executed, retry: Retry): void {
+    const { epochs, commits } = this.#options
+    const { id, checksum } = executed.draft!
+    write.draft = undefined
+    if (epochs.isCurrent(executed)) {
+      const baseSequence = epochs.hold(executed.database)
+      const draft = { draft: id, baseSequence, checksum: checksumFromHex(checksum) }
       return commits.propose([write], executed, retry, draft)
-    } catch (cause) {
-      if (!(cause instanceof QuorumliteError)) throw cause
-      error = cause
+    }
+    this.#drop(id, executed.term)
+    // This runs the write again, as for any commit of an old epoch, or fails it if its database is gone.
+    commits.propose([write], executed, retry)
+  }
+
+  async #replicate(wanted: DraftWanted): Promise<void> {
+    const { sql, epochs } = this.#options
+    if (!epochs.isCurrent(wanted)) return
+    const transfer = new DraftTransfer(this.#options, wanted, this.#running)
+    this.#running.add(transfer)
+    try {
+      await transfer.run()
+    } catch (error) {
+      if (!(error instanceof QuorumliteError)) throw error
+      this.#drop(transfer.draft, wanted.term)
+      if (transfer.write?.draft === transfer) transfer.write.draft = undefined
+      const { database, number } = wanted
+      // Otherwise the end of the epoch ends the write.
+      if (epochs.isCurrent(wanted))
+        sql.send({ kind: 'endDraft', database, number, failure: errorToFailure(error) })
     } finally {
       this.#running.delete(transfer)
-      write.draft = undefined
     }
-    if (transfer.draft > 0 && term === epochs.term) {
-      const body = { kind: 'dropDraft', value: { draft: transfer.draft } } as const
-      commits.proposeInternal(body, { onApplied: () => undefined })
-    }
-    if (!pending.has(write)) return commits.releaseResult(executed)
-    // The epoch has ended. `commits.propose` then runs the write again, as for any commit of an old
-    // epoch, or fails it if its database was dropped.
-    if (!epochs.isCurrent(executed)) return commits.propose([write], executed, retry)
-    epochs.release(database)
-    sql.send({ kind: 'endDraft', database, speculation })
-    commits.discardResult(write, executed)
-    fail(error)
+  }
+
+  /** The first entry of a later term drops all drafts. */
+  #drop(draft: number, term: number): void {
+    const { epochs, commits } = this.#options
+    if (draft === 0 || term !== epochs.term) return
+    commits.proposeInternal({ kind: 'dropDraft', value: { draft } }, { onApplied: () => undefined })
   }
 }
 
 /** Replicates the changed pages of one write into a draft, part by part. */
 class DraftTransfer implements DraftProgress {
-  readonly pagesTotal: number
+  pagesTotal = 0
   pagesDone = 0
   /** The id of the draft; 0 until its `beginDraft` entry is applied. */
   draft = 0
+  write: PendingWrite | undefined
   wake = (): void => undefined
   readonly #options: DraftProposerOptions
-  readonly #executed: Executed
+  readonly #wanted: DraftWanted
+  readonly #all: ReadonlySet<DraftProgress>
   /** The log indexes of the last parts that were applied. */
   readonly #indexes: number[] = []
   /**
@@ -137,59 +145,62 @@ class DraftTransfer implements DraftProgress {
    * are applied.
    */
   #others = Infinity
-  #error: QuorumliteError | undefined
 
-  constructor(options: DraftProposerOptions, executed: Executed) {
+  /** @param all the running transfers, which share the disk */
+  constructor(options: DraftProposerOptions, wanted: DraftWanted, all: ReadonlySet<DraftProgress>) {
     const { trailingEntries, trailingBytes, fragmentBytesMax } = options.limits
-    this.pagesTotal = executed.draft!.pages
     this.#options = options
-    this.#executed = executed
+    this.#wanted = wanted
+    this.#all = all
     this.#lagMax = Math.ceil(Math.min(trailingEntries, trailingBytes / fragmentBytesMax) / 2) || 1
   }
 
-  stop(error: QuorumliteError): void {
-    this.#error ??= error
-    this.wake()
+  /**
+   * Resolves when all parts are proposed.
+   * @throws QuorumliteError if the draft has to be dropped
+   */
+  async run(): Promise<void> {
+    const { sql, members } = this.#options
+    const { database, number } = this.#wanted
+    await this.#begin()
+    for (;;) {
+      this.#assertWanted()
+      const command = { kind: 'encodeDraftPart', database, number, draft: this.draft } as const
+      const { pages, progress, isComplete } = await sql.request(command, 'draftPart')
+      if (isComplete) return
+      if (progress) await this.#expect(progress)
+      await this.#until(() => (pages ? this.#hasRoom() : this.#applied === this.#proposed))
+      if (!pages) continue
+      members.requireOwnRoom(0)
+      this.#proposePart(pages)
+      // A round that fits into one part may hold the write lock.
+      if (!progress) await this.#yieldToOthers()
+    }
   }
 
-  assertWanted(): void {
-    if (this.#error) throw this.#error
-    if (this.#options.epochs.isCurrent(this.#executed)) return
+  #assertWanted(): void {
+    if (this.#options.epochs.isCurrent(this.#wanted)) return
     throw new QuorumliteError(
       'ABORTED',
       "the write was aborted because the leader discarded the database's uncommitted changes",
     )
   }
 
-  /**
-   * Resolves when all parts are applied. `pagesLeft` is the number of pages that all running drafts
-   * together have yet to store.
-   */
-  async run(pagesLeft: number): Promise<Omit<AdoptDraft, 'request' | 'result'>> {
-    const { state, sql, epochs, members } = this.#options
-    const { database, speculation } = this.#executed
-    this.assertWanted()
-    const baseSequence = epochs.hold(database)
+  /** Asks the members for their free space once, because the later series of parts are small. */
+  async #expect({ request, pagesTotal }: NonNullable<DraftPart['progress']>): Promise<void> {
+    const { pending, members } = this.#options
+    const isFirst = this.pagesTotal === 0
+    this.pagesTotal += pagesTotal
+    if (!isFirst) return
+    this.write = pending.search(({ sqlRequestId }) => sqlRequestId === request)
+    if (this.write) this.write.draft = this
+    let pagesLeft = 0
+    for (const each of this.#all) pagesLeft += each.pagesTotal - each.pagesDone
     await members.requireRoom(pagesLeft)
-    this.assertWanted()
-    await this.#begin(baseSequence)
-    let checksum = state.databases.getDraft(this.draft)?.checksum
-    for (;;) {
-      this.assertWanted()
-      const command = { kind: 'encodeDraftPart', database, speculation } as const
-      const { pages } = await sql.request(command, 'draftPart')
-      await this.#until(() => (pages ? this.#hasRoom() : this.#applied === this.#proposed))
-      if (!pages) return { draft: this.draft, baseSequence, checksum: checksumFromHex(checksum!) }
-      this.assertWanted()
-      members.requireOwnRoom(0)
-      checksum = readCommitHeader(pages)?.checksumAfter
-      this.#proposePart(pages)
-      await this.#yieldToOthers()
-    }
   }
 
   /**
-   * Slows the draft down while other databases are written: it then waits until its parts are
+   * Slows the draft down while other entries are applied: it then waits until its parts are
    * applied, and pauses before the next one.
    */
   async #yieldToOthers(): Promise<void> {
@@ -205,27 +216,32 @@ class DraftTransfer implements DraftProgress {
   }
 
   /**
-   * Proposes `beginDraft`, and waits until it is applied. It waits even if the write is stopped,
-   * because only the applied entry tells the id of the draft that has to be dropped.
+   * Proposes `beginDraft` before any later commit of the target, and waits until it is applied. It waits
+   * even if the write has ended, because only the applied entry tells the id of the draft to drop.
    */
-  async #begin(baseSequence: number): Promise<void> {
-    const { commits, blank } = this.#options
-    const content = this.#executed.draft!.replaces
+  async #begin(): Promise<void> {
+    const { commits, epochs, blank } = this.#options
+    const { database: target, isBlank } = this.#wanted
+    const content = isBlank
       ? { page1: blank.blankPage1, checksum: checksumFromHex(blank.blankChecksum) }
       : { page1: NO_BYTES, checksum: NO_BYTES }
-    const value = { target: this.#executed.database, baseSequence, ...content }
+    const value = { target, baseSequence: epochs.nextBase(target, false), ...content }
     const result = await new Promise<ApplyResult | undefined>((resolve) => {
       commits.proposeInternal(
         { kind: 'beginDraft', value },
-        { onApplied: (_entry, applied) => resolve(applied), onLost: () => resolve(undefined) },
+        {
+          orderingKey: target,
+          onApplied: (_entry, applied) => resolve(applied),
+          onLost: () => resolve(undefined),
+        },
       )
     })
     if (result?.kind === 'created' || result?.kind === 'copied') this.draft = result.database.id
-    else this.stop(new QuorumliteError('UNAVAILABLE', 'could not start replicating a large commit'))
+    else throw new QuorumliteError('UNAVAILABLE', 'could not start replicating a large commit')
   }
 
   #proposePart(pages: Uint8Array): void {
-    const { term } = this.#executed
+    const { term } = this.#wanted
     const value = {
       ...NO_REQUEST,
       database: this.draft,
@@ -258,7 +274,7 @@ class DraftTransfer implements DraftProgress {
   }
 
   async #until(isMet: () => boolean): Promise<void> {
-    for (this.assertWanted(); !isMet(); this.assertWanted())
+    for (this.#assertWanted(); !isMet(); this.#assertWanted())
       await new Promise<void>((resolve) => (this.wake = resolve))
   }
 }

@@ -162,7 +162,7 @@ export class PlacementGate {
     const { force = false } = placement
     const hasTransactions = (): boolean => [...openTransactions.values()].includes(name)
     const hasWrites = (): boolean =>
-      this.#options.pending.some(
+      !!this.#options.pending.search(
         (write) => !held.has(write) && this.#concerns(write.operation, name),
       )
     const busy = (what: string): QuorumliteError =>

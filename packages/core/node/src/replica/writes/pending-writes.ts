@@ -33,11 +33,9 @@ export type WriteOutcome =
 export type Respond = (outcome: WriteOutcome, position?: number) => void
 
 export interface DraftProgress {
-  readonly pagesTotal: number
+  pagesTotal: number
   /** The number of pages that a majority has stored. */
   pagesDone: number
-  /** Drops the draft, and fails the write with this error. */
-  stop(error: QuorumliteError): void
 }
 
 interface Waiter {
@@ -69,7 +67,7 @@ export class PendingWrite {
   sqlRequestId = 0
   /** The sequence numbers that an operator has cancelled. */
   cancelled: Set<number> | undefined = undefined
-  /** Set while the write's pages are replicated as a draft, until only the adoption is left. */
+  /** Set from the first part of the write's draft, until only the adoption is left. */
   draft: DraftProgress | undefined = undefined
 
   constructor(request: RequestKey, operation: WriteOperation, waiters: Waiter[]) {
@@ -280,10 +278,10 @@ export class PendingWrites {
     })
   }
 
-  some(matches: (write: PendingWrite) => boolean): boolean {
+  search(matches: (write: PendingWrite) => boolean): PendingWrite | undefined {
     for (const numbers of this.#bySession.values())
-      if (numbers.entries().some(([, write]) => matches(write))) return true
-    return false
+      for (const [, write] of numbers.entries()) if (matches(write)) return write
+    return undefined
   }
 
   /** The write in progress that has this sequence number, alone or among coalesced ones. */

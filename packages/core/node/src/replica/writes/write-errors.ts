@@ -15,10 +15,6 @@ export function streamClosed(): QuorumliteError {
   return new QuorumliteError('UNAVAILABLE', 'the client stream that sent the request was closed')
 }
 
-export function cancelledWrite(): QuorumliteError {
-  return new QuorumliteError('CANCELLED', 'the write was canceled')
-}
-
 export function transactionLost(): QuorumliteError {
   const message = 'the transaction was rolled back before it could commit'
   return new QuorumliteError('TRANSACTION_LOST', message)

@@ -9,7 +9,7 @@ import {
   toHex,
   type PutCommitRequest,
 } from '@quorumlite/wire'
-import type { Executed, SqlClient, Started, WriteCommand, WriteReport } from '@quorumlite/sql'
+import type { SqlClient, Started, WriteCommand, WriteReport } from '@quorumlite/sql'
 import type { Database } from '../state-machine/database-catalog.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { CommitProposer } from './commit-proposer.ts'
@@ -21,7 +21,7 @@ import {
   type MetadataOperation,
 } from './metadata-operations.ts'
 import type { PendingWrite, PendingWrites } from './pending-writes.ts'
-import { cancelledWrite, streamClosed } from './write-errors.ts'
+import { streamClosed } from './write-errors.ts'
 
 export interface WriteRunnerOptions {
   readonly state: StateMachine
@@ -136,7 +136,7 @@ export class WriteRunner {
   }
 
   readonly #onReport = (report: WriteReport, writes: readonly PendingWrite[]): void => {
-    const { pending, commits, sql } = this.#options
+    const { pending, commits, drafts, sql } = this.#options
     const first = writes[0]
     assert(first, 'a report concerns at least one write')
     // Writes that are no longer pending were failed when their term ended.
@@ -144,27 +144,18 @@ export class WriteRunner {
       if (report.kind === 'executed') commits.releaseResult(report)
       return
     }
-    if (report.kind === 'executed' && report.draft) this.#proposeDraft(first, report)
+    if (report.kind === 'executed' && report.draft) drafts.adopt(first, report, this.#retry)
     else if (report.kind === 'executed') commits.propose(writes, report, this.#retry)
     else if (report.kind === 'refused') this.#onRefused(first, failureToError(report.failure))
     else sql.expectEach(report, pending.split(first), this.#onReport)
   }
 
-  #proposeDraft(write: PendingWrite, executed: Executed): void {
-    const fail = (error: QuorumliteError): void => {
-      // A final error is recorded in the log, so that a late copy of the request does not run once
-      // the disk has room or the cluster is upgraded.
-      if (error.retryable || error.code === 'CANCELLED') this.#onRefused(write, error)
-      else this.#options.commits.reject(write, error)
-    }
-    this.#options.drafts.propose(write, executed, this.#retry, fail).catch(this.#options.onFailure)
-    if (isCancelled(write) || write.operation.origin?.hasLoginEnded)
-      write.draft?.stop(cancelledWrite())
-  }
-
   #onRefused(write: PendingWrite, error: QuorumliteError): void {
     const { pending, commits } = this.#options
-    if (error.code === 'NOT_EXECUTED') return commits.reject(write, error)
+    // The final error of a draft is recorded in the log, so that a late copy of the request does not
+    // run once the disk has room.
+    const isFinal = error.code === 'DISK_LOW' && !error.retryable
+    if (error.code === 'NOT_EXECUTED' || isFinal) return commits.reject(write, error)
     if (error.code !== 'CANCELLED') return pending.fail(write, error)
     if (isCancelled(write)) return commits.reject(write, error)
     // A revocation has stopped the write. The error is retryable, because the driver may have

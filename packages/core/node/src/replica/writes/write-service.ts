@@ -2,6 +2,7 @@ import assert from 'node:assert'
 import type { RawNode } from '@quorumlite/raft'
 import {
   keyAt,
+  ONLINE_DRAFTS_VERSION,
   QuorumliteError,
   splitWrites,
   type EntryPayload,
@@ -19,13 +20,7 @@ import { PendingWrite, type DraftProgress, type Respond } from './pending-writes
 import { PlannerStatistics } from './planner-statistics.ts'
 import { ProvisionalDatabases } from './provisional-databases.ts'
 import type { WriteAdmission } from './write-admission.ts'
-import {
-  cancelledWrite,
-  revocationRefusal,
-  transactionLost,
-  unconfirmed,
-  uploadLost,
-} from './write-errors.ts'
+import { revocationRefusal, transactionLost, unconfirmed, uploadLost } from './write-errors.ts'
 import type { WriteOperation } from './write-operation-types.ts'
 import { WriteRunner, type WriteRunnerOptions } from './write-runner.ts'
 import type { ReadBasis, WriterEpochs } from './writer-epochs.ts'
@@ -79,6 +74,7 @@ export class WriteService {
   #feedExpiry: FeedExpiry | undefined
   #plannerStatistics: PlannerStatistics | undefined
   #internalWrites = 0
+  #allowsOnlineWrites = false
 
   constructor(options: WriteServiceOptions) {
     this.#options = options
@@ -214,6 +210,7 @@ export class WriteService {
     this.#options.drafts.tick()
     this.provisional.dropAbandoned()
     if (!this.isOpen) return
+    this.#allowOnlineWrites()
     this.#options.gate.tick()
     this.#feedExpiry?.tick()
     this.#plannerStatistics?.tick()
@@ -240,7 +237,6 @@ export class WriteService {
   interrupt(request: RequestKey): void {
     const progress = this.progressOf(request)
     if (typeof progress === 'number') this.#options.sql.interrupt(progress)
-    this.draftOf(request)?.stop(cancelledWrite())
   }
 
   /**
@@ -256,6 +252,8 @@ export class WriteService {
     commits.startTerm()
     for (const { id, sequence } of state.databases.all()) epochs.setSequence(id, sequence)
     sql.send({ kind: 'setLeadership', term, epochs: epochs.all() })
+    this.#allowsOnlineWrites = false
+    this.#allowOnlineWrites()
     this.#feedExpiry = new FeedExpiry({
       state,
       sql,
@@ -437,12 +435,6 @@ export class WriteService {
    * transaction that it waits for, could otherwise take minutes.
    */
   #withdrawIfBlocked(request: RequestKey): void {
-    this.draftOf(request)?.stop(
-      new QuorumliteError(
-        'NOT_EXECUTED',
-        'the write was not executed because the client stopped waiting for it',
-      ),
-    )
     const blocked = this.progressOf(request)
     if (typeof blocked === 'number') this.#options.sql.send({ kind: 'withdrawBlocked', blocked })
     const write = this.#options.pending.find(request)
@@ -455,6 +447,13 @@ export class WriteService {
           'the write was not executed because its database is moving to another cluster',
         ),
       )
+  }
+
+  #allowOnlineWrites(): void {
+    const { state, sql } = this.#options
+    if (this.#allowsOnlineWrites || state.clusterVersion < ONLINE_DRAFTS_VERSION) return
+    this.#allowsOnlineWrites = true
+    sql.send({ kind: 'allowOnlineWrites' })
   }
 
   #releaseHeld(): void {

@@ -1,6 +1,7 @@
 import type { Failure } from '@quorumlite/wire'
 import { failure } from '../../execution/errors.ts'
-import { setupOf, type LongWriteHost } from './long-write.ts'
+import { setupOf } from './long-write-setup.ts'
+import type { LongWriteHost } from './long-write-host.ts'
 import type { ThreadUser } from '../write-threads.ts'
 import type { ImportTask, WriterTask } from '../writer-queue.ts'
 

@@ -8,6 +8,7 @@ import {
   type OverlayOptions,
   type ReaderEngine,
   type ReaderStore,
+  type RunObserver,
 } from '@quorumlite/sqlite'
 import {
   databaseFull,
@@ -18,6 +19,7 @@ import {
   type Failure,
   type NodeLimits,
   type Statement,
+  type StatementBatch,
 } from '@quorumlite/wire'
 import { adoptCaptureState, readCaptureState } from '../../capture/capture-state.ts'
 import { failure, toStatementFailure, type CapacityErrors } from '../../execution/errors.ts'
@@ -42,14 +44,21 @@ import {
   needsJournal,
   type WriteOutcome,
 } from '../batch-execution.ts'
+import type { ReadBefore } from '../migration-foreign-keys.ts'
+import { OnlineTransaction } from '../online/online-transaction.ts'
+import { OnlineWrite } from '../online/online-write.ts'
+import type { WriteOptions } from '../online/plan/rehearsal.ts'
+import type { StepOutcome } from '../step-outcome.ts'
 import { TransactionStatements } from '../transactions/transaction-statements.ts'
 import { openChangedFile } from './changed-file.ts'
 import { scratchError } from './scratch-disk-types.ts'
 import type { ScratchSpace } from './scratch-space.ts'
 import type {
   Concluded,
+  DraftRound,
   LongWriteSetup,
   WriteThreadAnswer,
+  WriteThreadAnswers,
   WriteThreadCommand,
   WriteThreadReport,
 } from '../write-thread-messages.ts'
@@ -82,6 +91,9 @@ const WORKING_MEMORY_BYTES = 128 * 1024 * 1024
  */
 const CACHE_RATIO = 1 / 16
 const DEFAULT_CACHE_BYTES = 16 * 1024 * 1024
+const UNOBSERVED: RunObserver = { begin: () => undefined, end() {} }
+
+type Command<Kind> = Extract<WriteThreadCommand, { kind: Kind }>
 
 /**
  * Runs one write at a time in a write thread, with the code of the SQL worker, on an overlay of its
@@ -101,6 +113,15 @@ export class WriteThreadService implements CapacityErrors {
   #transaction: TransactionStatements | undefined
   /** What the write has read and written, if keys are reserved. */
   #footprint: TransactionFootprint | undefined
+  /** Set once the write is planned, so that other writes can continue beside it. */
+  #online: OnlineWrite | undefined
+  #onlineTransaction: OnlineTransaction | undefined
+  /** The batch or the statement that is planned, and waits for its locks. */
+  #batch: StatementBatch | undefined
+  #statement: Statement | undefined
+  #draft: ReaderStore | undefined
+  /** The outcome of an online write before it has caught up. */
+  #built: WriteOutcome | undefined
 
   constructor(options: WriteThreadServiceOptions) {
     const { port, engine, clock, limits, reader, signals } = options
@@ -141,9 +162,9 @@ export class WriteThreadService implements CapacityErrors {
 
   fullError(): QuorumliteError {
     const { name, pagesMax } = this.#setup!
-    const { scratchFailure, changes } = this.#overlay!
-    if (scratchFailure !== undefined) return scratchError(scratchFailure)
-    return databaseFull(name, changes.pageCount, pagesMax)
+    const overlay = this.#overlay
+    if (overlay?.scratchFailure !== undefined) return scratchError(overlay.scratchFailure)
+    return databaseFull(name, overlay?.changes.pageCount ?? pagesMax, pagesMax)
   }
 
   noMemoryError(): undefined {
@@ -152,47 +173,56 @@ export class WriteThreadService implements CapacityErrors {
 
   #handle(command: WriteThreadCommand): WriteThreadAnswer {
     if (command.kind === 'end') return this.#end()
+    if (command.kind === 'note') {
+      this.#online?.note(command.keys)
+      return {}
+    }
     const { limits, scratch } = this.#options
     if ('setup' in command) {
       this.#setup = command.setup
       this.#footprint = command.setup.freeKeys.length > 0 ? new TransactionFootprint() : undefined
       scratch.begin(command.setup)
     }
-    const { owner, timeLimit } = this.#setup!
+    const { owner } = this.#setup!
     this.#running.begin(command.requestId, owner.database, owner)
-    const { signals } = this.#running
-    const thread = threadOfReader(this.#options.reader)
     if ('setup' in command || command.kind === 'step' || command.kind === 'commit') {
-      const count = 'batch' in command ? command.batch.statements.length : 0
-      signals.beginProgress(thread, command.requestId, count)
-    }
-    const timer = new RequestTimer(this.#options.clock, this.#running, timeLimit)
-    const budgetFor = (first: Statement | undefined): ResultBudget => {
-      const refusal = command.refusal && failureToError(command.refusal)
-      return new ResultBudget(limits.resultBytesMax, first?.rowsBytesMax, refusal)
+      const count = ('batch' in command ? command.batch : this.#batch)?.statements.length ?? 0
+      const thread = threadOfReader(this.#options.reader)
+      this.#running.signals.beginProgress(thread, command.requestId, count)
     }
     switch (command.kind) {
       case 'execute': {
-        const { batch } = command
-        // VACUUM reads and writes each page once, and so gains nothing from a larger cache.
-        const cacheBytes = isVacuum(batch) ? undefined : this.#cacheBytes
-        const options = { hasJournal: needsJournal(batch), cacheBytes }
-        const failure = this.#attempt(() => this.#open(command.setup, options))
+        this.#endOnline()
+        const failure = this.#attempt(() => this.#openFor(command.batch))
+        return failure ? { outcome: failedOutcome(failure) } : this.#execute(command, command.batch)
+      }
+      case 'plan': {
+        const batch = (this.#batch = command.batch)
+        let locks: WriteThreadAnswers['plan']['locks']
+        this.#rehearse(() => {
+          const online = this.#beginOnline(batch)
+          online.planBatch(batch, command.online)
+          locks = online.locks
+        })
+        return { locks }
+      }
+      case 'open': {
+        const online = this.#online!
+        const gap = this.#attempt(() => {
+          online.rebase()
+          online.postponeFeed(this.#openFor(this.#batch!).connection)
+        })
+        return { gap }
+      }
+      case 'build':
+        return this.#execute(command, this.#batch!)
+      case 'catchUp':
+        return this.#catchUp(command)
+      case 'finish': {
+        const failure = this.#attempt(() => this.#online!.writeFeed(this.#overlay!.connection))
         if (failure) return { outcome: failedOutcome(failure) }
-        const rules = {
-          budget: budgetFor(batch.statements[0]),
-          temporaryBytesMax: TEMPORARY_BYTES_MAX,
-          timer,
-          connectReader: () => this.#store!.connect({ profile: 'reader' }),
-          running: this.#running,
-          capacity: this,
-          seenTables: command.setup.seenTables,
-          isInThread: true,
-          onStatement: (index: number) => signals.setStatementIndex(thread, index),
-          onCheck: () => signals.setPhase(command.requestId, 'checking'),
-        }
-        const { connection } = this.#overlay!
-        return this.#conclude(this.#record(() => executeBatch(connection, batch, rules)))
+        const { outcome, changes } = this.#conclude(this.#built!)
+        return { outcome: outcome.failed ? outcome : this.#built!, changes }
       }
       case 'check': {
         const failure = this.#attempt(() => this.#check(command.setup, command.file))
@@ -213,17 +243,27 @@ export class WriteThreadService implements CapacityErrors {
           const rules = { temporaryBytesMax: TEMPORARY_BYTES_MAX, capacity: this, seenTables }
           this.#transaction = new TransactionStatements(connection, this.#running, rules)
         })
+        const { online } = command
+        const begin = (): OnlineWrite | undefined =>
+          this.#attempt(() => this.#beginOnline({})) ? undefined : this.#online
+        this.#onlineTransaction = online && new OnlineTransaction(begin, online.mayReplay)
         return failure ? { failure } : {}
       }
       case 'step': {
-        const { statement } = command
-        const outcome = this.#record(() =>
-          this.#transaction?.step(statement, budgetFor(statement), timer),
-        )
-        if (!outcome || ('failure' in outcome && outcome.endsTransaction))
+        const statement = (this.#statement = command.statement)
+        let needed: ReturnType<OnlineTransaction['plan']>
+        const failure =
+          this.#transaction &&
+          this.#rehearse(() => (needed = this.#onlineTransaction?.plan(statement)))
+        if (failure) {
           this.#transaction = undefined
-        return outcome ?? { failure: ENDED, endsTransaction: true }
+          return { failure, endsTransaction: true }
+        }
+        if (needed) this.#online!.postponeFeed(this.#overlay!.connection)
+        return needed ?? this.#step(command)
       }
+      case 'resume':
+        return this.#step(command)
       case 'commit':
         return this.#conclude(this.#transaction?.commit() ?? failedOutcome(ENDED))
       case 'encode': {
@@ -236,8 +276,116 @@ export class WriteThreadService implements CapacityErrors {
     }
   }
 
-  #record<T>(run: () => T): T {
-    return this.#footprint ? this.#footprint.record(this.#options.engine, run) : run()
+  #execute(command: Command<'execute' | 'build'>, batch: StatementBatch): Concluded {
+    const { signals } = this.#running
+    const thread = threadOfReader(this.#options.reader)
+    const rules = {
+      budget: this.#budgetFor(command, batch.statements[0]),
+      temporaryBytesMax: TEMPORARY_BYTES_MAX,
+      timer: this.#startTimer(),
+      readBefore: this.#readBefore,
+      running: this.#running,
+      capacity: this,
+      seenTables: this.#setup!.seenTables,
+      isInThread: true,
+      onStatement: (index: number) => signals.setStatementIndex(thread, index),
+      onCheck: () => signals.setPhase(command.requestId, 'checking'),
+    }
+    const { connection } = this.#overlay!
+    return this.#conclude(this.#run(() => executeBatch(connection, batch, rules)))
+  }
+
+  #step(command: Command<'step' | 'resume'>): StepOutcome {
+    const statement = this.#statement!
+    const budget = this.#budgetFor(command, statement)
+    const outcome = this.#run(() => this.#transaction?.step(statement, budget, this.#startTimer()))
+    if (!outcome || ('failure' in outcome && outcome.endsTransaction)) this.#transaction = undefined
+    else this.#onlineTransaction?.settle(statement, 'failure' in outcome)
+    return outcome ?? { failure: ENDED, endsTransaction: true }
+  }
+
+  #catchUp({ version, draft }: Command<'catchUp'>): WriteThreadAnswers['catchUp'] {
+    const online = this.#online!
+    const gap = this.#rehearse(() => {
+      online.useVersion(version)
+      if (draft) this.#openDraft(draft)
+      const { connection } = this.#overlay!
+      online.catchUp(connection, draft !== undefined)
+      if (draft?.isLast) online.writeFeed(connection)
+      if (this.#isOverlayBroken) throw this.fullError()
+    })
+    if (gap) return { gap }
+    const { changes } = this.#overlay!
+    const built = this.#built
+    const outcome =
+      built && draft?.isLast
+        ? { ...built, result: online.correct(built.result), written: { tables: undefined } }
+        : { result: encodeDone(), failed: false }
+    return { outcome, changes: changes.pages > 0 ? changes : undefined }
+  }
+
+  #openDraft({ store }: DraftRound): void {
+    this.#overlay?.[Symbol.dispose]()
+    this.#overlay = undefined
+    this.#draft ??= this.#options.engine.open(store)
+    const { pagesMax } = this.#setup!
+    const options = { pagesMax, hasJournal: true, cacheBytes: this.#cacheBytes }
+    this.#overlay = this.#draft.beginOverlay(options)
+  }
+
+  #beginOnline(options: WriteOptions): OnlineWrite {
+    const { engine } = this.#options
+    const { store, timeLimit } = this.#setup!
+    engine.setTimeLimit(timeLimit.ms, timeLimit.name)
+    this.#store ??= engine.open(store)
+    return (this.#online = new OnlineWrite(engine, this.#store, options))
+  }
+
+  #endOnline(): void {
+    this.#online?.[Symbol.dispose]()
+    this.#online = this.#onlineTransaction = this.#batch = this.#statement = this.#built = undefined
+  }
+
+  readonly #readBefore: ReadBefore = (read) => {
+    if (this.#online) return read(this.#online.base)
+    using reader = this.#store!.connect({ profile: 'reader' })
+    return read(reader)
+  }
+
+  #startTimer(): RequestTimer {
+    return new RequestTimer(this.#options.clock, this.#running, this.#setup!.timeLimit)
+  }
+
+  #budgetFor(
+    { refusal }: { refusal?: Failure | undefined },
+    first: Statement | undefined,
+  ): ResultBudget {
+    const { resultBytesMax } = this.#options.limits
+    return new ResultBudget(resultBytesMax, first?.rowsBytesMax, refusal && failureToError(refusal))
+  }
+
+  /** Runs statements of the client. */
+  #run<T>(run: () => T): T {
+    const { engine, clock } = this.#options
+    const recorded = (): T => (this.#footprint ? this.#footprint.record(engine, run) : run())
+    return this.#online && !engine.closed
+      ? this.#online.run(() => clock.wallMs(), recorded)
+      : recorded()
+  }
+
+  /** As `#attempt`, for work that repeats the client's statements. They count only once in the statistics. */
+  #rehearse(work: () => unknown): Failure | undefined {
+    const { engine } = this.#options
+    engine.observeRuns(UNOBSERVED)
+    const failure = this.#attempt(work)
+    this.#running.statements.observe(engine)
+    return failure
+  }
+
+  #openFor(batch: StatementBatch): Overlay {
+    // VACUUM reads and writes each page once, and so gains nothing from a larger cache.
+    const cacheBytes = isVacuum(batch) ? undefined : this.#cacheBytes
+    return this.#open(this.#setup!, { hasJournal: needsJournal(batch), cacheBytes })
   }
 
   #open(setup: LongWriteSetup, options: Omit<OverlayOptions, 'pagesMax'>): Overlay {
@@ -318,24 +466,32 @@ export class WriteThreadService implements CapacityErrors {
 
   #conclude(outcome: WriteOutcome, isLoad: boolean = false): Concluded {
     if (outcome.failed) return { outcome }
-    const { changes, scratchFailure, exceeded } = this.#overlay!
-    // The overlay is checked even after a success, because SQLite ignores some file errors.
-    if (scratchFailure !== undefined || exceeded)
-      return { outcome: failedOutcome(errorToFailure(this.fullError())) }
+    const { changes } = this.#overlay!
+    if (this.#isOverlayBroken) return { outcome: failedOutcome(errorToFailure(this.fullError())) }
     const written = isLoad
       ? { tables: undefined }
       : {
           tables: this.#overlay!.connection.takeWrittenTables(),
           footprint: this.#footprint?.join(),
         }
+    // The result's buffer is transferred.
+    if (this.#online) this.#built ??= { ...outcome, written, result: outcome.result.slice() }
     return { outcome: { ...outcome, written }, changes: changes.pages > 0 ? changes : undefined }
+  }
+
+  /** The overlay is checked even after a success, because SQLite ignores some file errors. */
+  get #isOverlayBroken(): boolean {
+    const { scratchFailure, exceeded } = this.#overlay!
+    return scratchFailure !== undefined || exceeded !== undefined
   }
 
   #end(): WriteThreadAnswer {
     const { engine } = this.#options
     this.#overlay?.[Symbol.dispose]()
+    this.#endOnline()
     this.#store?.[Symbol.dispose]()
-    this.#overlay = this.#store = this.#transaction = this.#footprint = undefined
+    this.#draft?.[Symbol.dispose]()
+    this.#overlay = this.#store = this.#draft = this.#transaction = this.#footprint = undefined
     const isSound = !engine.closed && engine.traps === 0
     return { isReusable: isSound && engine.memoryUsage().memoryBytes <= WORKING_MEMORY_BYTES }
   }

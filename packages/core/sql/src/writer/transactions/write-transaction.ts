@@ -36,10 +36,9 @@ export interface TransactionHost {
   readonly store: PageStore
   readonly growth: GrowthLimits
   readonly keyOrder: KeyOrder
-  readonly contention: Contention
   readonly seenTables: SeenTables | undefined
-  /** The transaction that holds the write lock. */
-  readonly holder: WriteTransaction | undefined
+  /** Who waits for this transaction. Undefined unless it holds the write lock, or is a long write. */
+  contentionFor(transaction: WriteTransaction): Contention | undefined
   /** Refuses a request that waits for the write lock. Returns false if there is no such request. */
   cancel(requestId: number, why: Failure): boolean
   /** Called when a transaction has ended. If it held the write lock, the next request may use it. */
@@ -109,7 +108,7 @@ export class WriteTransaction implements OpenTransaction {
       scheduler,
       limits,
       time ?? { durationMs: limits.transactionTotalMs, limit: 'transactionTotalMs' },
-      () => (host.holder === this ? host.contention : 'nobody'),
+      () => host.contentionFor(this) ?? 'nobody',
       (error) => transactions.end(this, error),
     )
     transactions.add(this)
@@ -148,7 +147,7 @@ export class WriteTransaction implements OpenTransaction {
   }
 
   withdrawBlocked(requestId: number): boolean {
-    if (this.#host.holder !== this) return false
+    if (this.#host.contentionFor(this) === undefined) return false
     const message = `the request was blocked by a transaction that has held the write lock for ${Math.round(this.#deadline.openMs)} ms; run \`quorumlite activity\` to see it`
     return this.#host.cancel(requestId, failure('NOT_EXECUTED', message))
   }
