@@ -208,6 +208,9 @@ test('a writer uploads a CSV file, with its options in the query', async () => {
     { created: true, rows: 1 },
   ])
   expect(await fixture.ql.db.query('select * from uploaded')).toEqual([{ day: '2027-05-01', n: 1 }])
+  const preview = await upload('&dryRun=true&skipColumns=["note"]&types={"n":"real"}')
+  expect(preview).toMatchObject([200, { created: false, questions: [{ line: 3 }, { line: 2 }] }])
+  expect(JSON.stringify(await upload('&mustCreate=true'))).toMatch(/^\[400.*already exists/)
 })
 
 test('rqlite accepts double-quoted strings only as the values of an INSERT', async () => {

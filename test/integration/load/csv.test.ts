@@ -77,13 +77,15 @@ test.each([
   [['+49', '+1']],
   [['12345678901234567890', '1']],
   [['0.12345678901234567891', '1.5']],
-  [['192.168.100.200', '10.100.200.250']],
-  [['555 123 456']],
+  [['192.168.100.200', '10.0.0.1']],
   [['2E10', '1E5']],
   [['12E3', '4711']],
   [['2E3', '4711']],
   [['12E-3', '2.5']],
-  [['1.2.10', '2.0.11']],
+  [['1.2.3', '2.0.11']],
+  [['+1.2025550100', '+44.2079460000']],
+  [['12', '12a', '14']],
+  [["x'61646d696e'"]],
   [['12%', '5%']],
   [['$5', '€6']],
   [['31/02/2027']],
@@ -97,14 +99,37 @@ test.each([
   [['9007199254740993', '0.5'], {}, [9007199254740993n, 0.5]],
   [['1.234', '2,5'], {}, [1234, 2.5]],
   [['1.234', '2.5'], {}, [1.234, 2.5]],
-  [['12.50', '3.5', '7', '7.00', '12.50'], {}, [12.5, 3.5, 7, 7, 12.5]],
+  [['12.50', '3.125', '7', '7.00'], {}, [12.5, 3.125, 7, 7]],
+  [[' $1,200.00 ', ' $(45.10)', ' $-   ', '- $5.00'], {}, [1200, -45.1, 0, -5]],
+  [['R$ 1.234,56', '-R$ 7,00'], {}, [1234.56, -7]],
+  [['12.50 EUR', '3 EUR'], {}, [12.5, 3]],
+  [['007', '+8'], { types: { v: 'integer' } }, [7, 8]],
+  [['1', '-', '?'], { null: ['-', '?'] }, [1, null, null]],
+  [
+    ['2024.1.5', '25.01.2027'],
+    { into: 'id, v text', dateOrder: 'dmy' },
+    ['2024.1.5', '25.01.2027'],
+  ],
+  [['2024.1.5'], { dateOrder: 'ymd' }, ['2024-01-05']],
+  [['2027年1月5日'], {}, ['2027-01-05']],
+  [['t', 'f'], { into: 'id, v integer' }, [1, 0]],
+  [['\\x00ff'], { into: 'id, v blob' }, [new Uint8Array([0, 255])]],
+  [['1.234.567.890.123.456.789,01'], {}, ['1234567890123456789.01']],
+  [['1.234,5', '7'], { types: { v: 'decimal(20,2)' } }, ['1234.50', '7.00']],
+  [['9:30 PM'], { types: { v: 'time' } }, ['21:30:00']],
+  [
+    ['2027-01-31 12:00:00.5+01', 'infinity'],
+    { into: 'id, v text constraint "type timestamptz(3)"' },
+    ['2027-01-31T11:00:00.500Z', 'infinity'],
+  ],
+  [['02.01.1970'], { into: 'id, v integer constraint "type date epoch-s"' }, [86_400]],
   [['1.5E+10', '1E+3', '1e-05', '1.0E10', '2e3', '4'], {}, [1.5e10, 1e3, 1e-5, 1e10, 2e3, 4]],
   [['1.10', '1.1'], { decimal: 'point' }, [1.1, 1.1]],
   [['151.2090', '151.2093'], {}, [151.209, 151.2093]],
   [['12E3'], { into: 'id, v real' }, [12_000]],
   [['1.234'], { decimal: 'comma' }, [1234]],
   [['1.234'], { text: ['V'] }, ['1.234']],
-  [["1'234.5", '1 234', '−2', '3-', '+4', '1,23,456.7'], {}, [1234.5, 1234, -2, -3, 4, 123456.7]],
+  [["1'234.5", '1 234', '−2', '3-', '1,23,456.7'], {}, [1234.5, 1234, -2, -3, 123456.7]],
   [['１２．５', '３'], {}, [12.5, 3]],
   [['1', '-'], { null: '-' }, [1, null]],
   [['05/01/2027', '25/01/2027'], {}, ['2027-01-05', '2027-01-25']],
@@ -123,7 +148,7 @@ test.each([
 test.each([
   ['a;b\nx;1\ny;1.234', {}, /^line 3 .*"1.234".*--decimal/],
   ['a,b\nx,"1,234"', {}, /^line 2 .*--decimal/],
-  ['a;b\nx;1,5\ny;2.5', {}, /^line 3 .*line 2.*--text/],
+  ['a;b\nx;1,5\ny;2.5', {}, /^line 3 .*line 2.*--text b/],
   ['a;b\nx;1,5\ny;1.234', { decimal: 'point' }, /^line 2 .*contradicts --decimal/],
   ['a,b\n"x\ny",05/05/2027\nz,05/01/2027', {}, /^line 4 .*--date-order/],
   ['a,b\nx,25/01/27', {}, /^line 2 .*two digits.*--date-order/],
@@ -136,17 +161,37 @@ test.each([
   ['a,b\nx,y\n2 rows', {}, /^line 3 .*--short-rows/],
   ['a,b\nx,y\nx,"y\nz,z', {}, /^line 3 .*never closed/],
   ['a,b\nx,y\nx,"y"z\n', {}, /^line 3 .*followed by more text/],
-  ['a,A\nx,y', {}, /^line 1 .*two fields/],
+  ['a b,a_b\nx,y', { into: 'ab' }, /^line 1 .*two fields/],
   ['a,b\nx,1\na,b', {}, /^line 3 .*repeated/],
   ["a,b\nx,'=1+1", {}, /^line 2 .*--apostrophes/],
   ['a,b\nx,1\ny,2\nTotal,3', {}, /^line 4 .*--skip-line 4/],
   ['a,b\n,kg\nx,1\ny,2', {}, /^line 2 .*--skip-line 2/],
   ['Report,Q1\nitem,qty\nx,1\ny,2', {}, /^line 2 .*--header-line 2/],
-  ['a\n1.10\n1.2\n1.1', {}, /^line 4 .*same number.*--text "a".*--decimal point/],
-  ['a\n555.1234\n555.1230', {}, /^line 3 .*phone number.*--text "a"/],
-  ['Betrag\n1,5\n2,75', {}, /^line 2 .*--decimal comma/],
+  ['a,b\nx,70\ny,50\nz,30\nAlles,150\nAs of May,', {}, /^line 5 .*5 --skip-line 6.*--keep-line 5/],
+  ['a,b\n2026,x\n2027,y\n2028,z\nSource: us,', {}, /^line 5 .*--skip-line 5/],
+  ['a\n3.9\n3.10', {}, /^line 3 .*last zero.*--text a.*--type a=real/],
+  ['a,b\nx,$350.000\ny,$990', {}, /^line 2 .*--decimal comma to read 350000/],
+  ['a,b\nx,"4,12"\ny,7', {}, /^line 2 .*a list/],
+  ['a;b\nx;1.250\ny;2.500\n', {}, /^line 2 .*--decimal/],
+  ['a;b\n1,5;1.250', {}, /^line 2 .*pass --decimal comma/],
+  ['a;b\nx;1,50\ny;-\nz;2,70\nw;#DIV/0!', {}, /^line 3 .*lines 3, 5.*--null - --null '#DIV/],
+  ['a;b\nx;+1,50\ny;-2,00', {}, /^line 2 .*plus sign/],
+  ['a;b\nx;(415)\ny;212', {}, /^line 2 .*--text b/],
+  ['a;b\nx;555 123 456', {}, /^line 2 .*--text b/],
+  ['a;b\nx;PHP 7.4', {}, /^line 2 .*--text b/],
+  ['a,b\nx,2024.1.5', { dateOrder: 'dmy' }, /^line 2 .*--text b.*--type b=date/],
+  ['Members,,\nAnn,Bob,Cy\nDi,Ed,Flo', {}, /^line 1 .*--header-line 1/],
+  ['a\tb\tc\n1\t"\t6\n2\t"\t7\n', {}, /^line 2 .*--quotes none/],
+  ['a,b\r\n"007",1\r\n', {}, /^line 2 .*--exact.*--no-exact/],
+  [`a,b\n1,2\n${','.repeat(20_000)}`, {}, /^line 3 .*over 16384 fields/],
+  ['a\n0.12345678901234567891', { into: 'a real' }, /^line 2 .*lose digits/],
+  ['a\n1.005', { types: { a: 'decimal(12,2)' } }, /^line 2 .*lose digits/],
+  ['a\n2027-01-05 10:00', { types: { a: 'date' } }, /^line 2 .*lose its time/],
+  ['a\n1', { types: { a: 'text); drop table x; --' } }, /type of column "a" must be/],
+  ['a\n1', { into: 'a', mustCreate: true }, /already exists/],
+  ['Betrag\n1,5\n2,75', {}, /^line 2 .*one number or several/],
   ['a\n12E3', { into: 'a integer' }, /^line 2 .*another value/],
-  ['a\nt\nmaybe', { into: 'a boolean' }, /^line 3 .*only true and false/],
+  ['a\nt\nmaybe', { into: 'a boolean' }, /^line 3 .*not a number/],
   ['a\nT\nT', { into: 'a integer' }, /^line 2 .*not a number/],
   ['a\n46047', { into: 'a date' }, /^line 2 .*day number/],
   ['', {}, /no header/],
@@ -155,7 +200,7 @@ test.each([
   ['a\n1\n01067', { into: 'a integer' }, /^line 3 .*another value/],
   ['a\n01067', { into: 'a uuid', text: ['a'] }, /^line 2 .*another value/],
   ['a\n1\nabc', { into: 'a integer' }, /^line 3 .*not a number/],
-  ['a\n1\n1.234', { into: 'a integer' }, /^line 3 .*--decimal/],
+  ['a\n1\n1.234', { into: 'a integer' }, /^line 3 .*whole number/],
 ])('%j with %j is refused', async (file, options, message) => {
   await expect(load(file, options)).rejects.toThrow(message)
 })
@@ -173,12 +218,71 @@ test('options settle what the file does not', async () => {
   ])
 })
 
-test('versions and phone numbers keep their zeros', async () => {
-  const { values } = await load('appVersion,Phone No.,phone_bill\n1.10,555.1230,1.10\n1.2,,2')
-  expect(values).toEqual([
-    ['1.10', '555.1230', 1.1],
-    ['1.2', null, 2],
+test.each([
+  ['a,b\n3.141,x', {}, [[3.141, 'x']]],
+  ['a,b\n"-1.00"\t,x', {}, [[-1, 'x']]],
+  [
+    'id,a\n1,x\n2,y\n3,z',
+    {},
+    [
+      [1, 'x'],
+      [2, 'y'],
+      [3, 'z'],
+    ],
+  ],
+  [
+    'a,b\nx,1\ny,2\nz,3',
+    { keepLines: [4] },
+    [
+      ['x', 1],
+      ['y', 2],
+      ['z', 3],
+    ],
+  ],
+  [
+    'a\tb\n1\t"Blue" Monday\n2\t"x"',
+    {},
+    [
+      [1, '"Blue" Monday'],
+      [2, '"x"'],
+    ],
+  ],
+])('%j with %j loads at once', async (file, options, expected) => {
+  expect((await load(file, options)).values).toEqual(expected)
+})
+
+test('repeated names get a suffix, and grouped whole numbers are integers', async () => {
+  const { columns } = await load('a,A,a_2,a\nx,"1,200",y,z', { decimal: 'point' })
+  expect(columns.map(({ name, type }) => `${name} ${type}`)).toEqual([
+    'a TEXT',
+    'A_3 INTEGER',
+    'a_2 TEXT',
+    'a_4 TEXT',
   ])
+})
+
+test('one refusal has every question, and a dry run shows what the first answers give', async () => {
+  const file = Buffer.from('Tag;Betrag\n05.01.27;-1.200\n06.01.27;-9\nEnde\nOhne Gewähr\n')
+  const { questions } = await load(file).catch((error) => error)
+  expect(questions.map(({ answers }) => answers[0].options)).toEqual([
+    { skipLines: [4, 5] },
+    { dateOrder: 'dmy' },
+    { decimal: 'comma' },
+  ])
+  expect(await on.run(loadCsv(on.db, file, { table: 'dry', dryRun: true }))).toMatchObject({
+    questions,
+    rows: 2,
+    columns: [
+      { type: 'DATE', samples: [{ text: '05.01.27', stored: "'2027-01-05'" }, {}] },
+      { type: 'INTEGER', samples: [{ text: '-1.200', stored: '-1200' }, {}] },
+    ],
+  })
+  expect(await all("select 1 from sqlite_schema where name = 'dry'")).toEqual([])
+})
+
+test('a last zero is noticed after any number of other decimals', async () => {
+  const lines = Array.from({ length: 60_000 }, (_, i) => `${i}.1\n`)
+  await expect(load(`a\n${lines.join('')}1.10\n`)).rejects.toThrow(/^line 60002 /)
 })
 
 test.each([
@@ -275,8 +379,7 @@ test('exact output of any values round-trips with `exact`', async () => {
 test('exact output is recognized by its quotes', async () => {
   const property = fc.property(tableOf([...VALUES, fc.oneof(...VALUES)]), async (some) => {
     const rows = [...some, some[0].map(() => '007'), some[0].map(() => null)]
-    const { values } = await load(write(rows, 'exact'), { integers: 'bigint' })
-    expect(plain(values)).toEqual(plain(rows))
+    await expect(load(write(rows, 'exact'))).rejects.toThrow(/pass --exact /)
   })
   await fc.assert(property, RUNS)
 })
@@ -296,10 +399,16 @@ test('rows, quotes and lines do not depend on where the bytes are cut', async ()
     const chunks = []
     for (let at = 0; at < bytes.length;)
       chunks.push(bytes.subarray(at, (at += sizes[chunks.length % sizes.length])))
-    const reader = new RowReader({ separator: ',', newline: '\n', firstLine: 3, isPadded: false })
+    const reader = new RowReader({
+      separator: ',',
+      newline: '\n',
+      firstLine: 3,
+      isPadded: false,
+      hasQuotes: true,
+    })
     const read = []
-    for await (const part of decodeText(chunks, 'file')) read.push(...reader.push(part))
-    read.push(...reader.end())
+    for await (const part of decodeText(chunks, 'file')) read.push(...[...reader.push(part)].flat())
+    read.push(...[...reader.end()].flat())
     const cells = read.map((row) => row.cells.map((it, i) => (it || row.quoted?.[i] ? it : null)))
     expect(cells).toEqual(rows)
     let line = 3

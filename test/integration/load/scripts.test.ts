@@ -111,7 +111,7 @@ test('.import loads the exact output of the shell', async () => {
   const file = join(directory, 'a b.csv')
   // The fake terminal drops carriage returns.
   writeFileSync(file, (await shell('.mode csv-exact\nselect * from a;')).replaceAll('\n', '\r\n'))
-  await shell(`.import "${file}" copy --decimal point`)
+  await shell(`.import "${file}" copy --exact`)
   const cells = (table) => all(`select quote(i), quote(r), quote(t), quote(b) from ${table}`)
   expect(await cells('copy')).toEqual(await cells('a'))
   await expect(shell(`\n.import "${file}" copy --skip 1`)).rejects.toThrow(/--skip.*at line 2/)

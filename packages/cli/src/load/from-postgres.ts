@@ -31,7 +31,6 @@ const OWN_FLAGS = [
   'allowLostData',
   'allowLostConstraints',
   'allowLossyCasts',
-  'dryRun',
 ] as const
 
 const HEADINGS: Readonly<Record<PostgresFinding['kind'], string>> = {
@@ -64,7 +63,6 @@ export function addPostgresFlags(command: CommandUnknownOpts): void {
     'import even if constraints, triggers, rules or policies are lost',
   )
   command.option('--allow-lost-data', 'import even if some data is left behind')
-  command.option('--dry-run', 'print the translated schema and the report, and import nothing')
 }
 
 /**

@@ -1,5 +1,6 @@
 import { WriteError } from '@quorumlite/client'
 import { hintToLoad, libsqlHint, QuorumliteError, shortenMessage } from '@quorumlite/wire'
+import { ImportRefusal } from './import-command.ts'
 
 /** The hints of these codes only repeat the message. */
 const CODES_WITHOUT_HINT: ReadonlySet<string> = new Set([
@@ -18,7 +19,8 @@ export function describeError(error: unknown, statement?: string, place?: string
     return `error: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`
   }
   const { code, message, hint, details } = error
-  const lines = [`error: ${shortenMessage(message)} (${code})${place ? ` ${place}` : ''}`]
+  const text = error instanceof ImportRefusal ? message : shortenMessage(message)
+  const lines = [`error: ${text} (${code})${place ? ` ${place}` : ''}`]
   if (statement !== undefined && details.sqlOffset !== undefined) {
     lines.push(...pointAt(statement, details.sqlOffset))
   }

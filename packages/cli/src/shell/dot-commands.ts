@@ -94,9 +94,9 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
     commits: true,
     argumentsMax: Infinity,
     run: async ({ session, output, signal, isInteractive }, args) => {
-      const lines = await importCsv(session, args, signal)
+      const { lines, isDryRun } = await importCsv(session, args, signal)
       for (const line of lines) {
-        if (isInteractive) await output.line(`-- ${line}`)
+        if (isInteractive || isDryRun) await output.line(`-- ${line}`)
         else if (line.startsWith('skipped ')) output.notice(line)
       }
     },

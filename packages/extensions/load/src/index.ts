@@ -5,7 +5,7 @@
  */
 
 export { loadCsv } from './csv/load-csv.ts'
-export type { LoadCsvOptions, LoadCsvResult } from './csv/options.ts'
+export type { CsvQuestion, LoadCsvOptions, LoadCsvResult } from './csv/options.ts'
 export { loadFromPostgres, planFromPostgres } from './postgres/load-from-postgres.ts'
 export type {
   PostgresLoadOptions,

@@ -3,12 +3,7 @@ import { describeBytes } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command-types.ts'
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { databaseName, repeatable } from '../../option-parsers.ts'
-import {
-  addCsvFlags,
-  csvOptionsOf,
-  describeCsvResult,
-  ENCODING_HELP,
-} from '../../load/csv-flags.ts'
+import { addCsvFlags, csvOptionsOf, ENCODING_HELP } from '../../load/csv-flags.ts'
 import { fromCsv } from '../../load/from-csv.ts'
 import { addPostgresFlags, fromPostgres, isPostgresSource } from '../../load/from-postgres.ts'
 import { countTables, loadImage, readImage } from '../../load/database-image.ts'
@@ -16,7 +11,7 @@ import { counted, toJson } from '../../output.ts'
 import { describeProgress } from '../../parse-size.ts'
 import { describeDroppedPermissions } from '../../reports/describe-dropped-permissions.ts'
 
-export const define: DefineCommand = (command, io) => {
+export const define: DefineCommand = (command, io, setExitCode) => {
   const load = withConnection(command)
     .usage('FILE --db NAME [options]')
     .description(`Atomically replaces the contents of database NAME with an SQLite file or the
@@ -42,6 +37,7 @@ and verified. The password can be in the URL, in PGPASSWORD or in ~/.pgpass.`)
       'JavaScript module that exports the SQL functions used by the script',
     )
     .option('--encoding <NAME>', ENCODING_HELP)
+    .option('--dry-run', 'for CSV and PostgreSQL, print what would be loaded, and load nothing')
     .optionsGroup('CSV files:')
     .option('--table <TABLE>', 'table to create or to append to', repeatable)
   addCsvFlags(load)
@@ -51,6 +47,7 @@ and verified. The password can be in the URL, in PGPASSWORD or in ~/.pgpass.`)
       db: database,
       functions,
       encoding,
+      dryRun,
       table: [table, ...otherTables] = [],
       ...options
     } = flags
@@ -68,12 +65,20 @@ and verified. The password can be in the URL, in PGPASSWORD or in ~/.pgpass.`)
       if (options.replace || functions !== undefined)
         throw usage('--replace and --functions cannot be used with --table, which appends rows')
       await using client = await connectToAllBy(options, { database })
-      const result = await fromCsv(client, source, { ...csv, encoding, database, table }, io)
-      io.out(options.json ? toJson({ database, ...result }) : describeCsvResult(result).join('\n'))
+      const call = {
+        encoding,
+        database,
+        table,
+        dryRun,
+        json: options.json,
+        words: load.parent!.args,
+      }
+      if (!(await fromCsv(client, source, { ...csv, ...call }, io))) setExitCode(2)
       return
     }
     if (Object.keys(csv).length > 0 || /\.[ct]sv(\.gz)?$/i.test(file))
       throw usage('--table TABLE is required for a CSV file')
+    if (dryRun) throw usage('--dry-run requires a CSV file with --table, or a postgres:// URL')
     const image = await readImage(source, {
       functions,
       encoding,

@@ -60,8 +60,9 @@ export const TABLE_SHAPES_SQL = `select t.name, t.wr,
 
 export const FILTER_ANSWER_SQL = 'SELECT ? AS feed_filter'
 
-export const TABLE_COLUMNS_SQL = `SELECT name, type, "notnull" AS required, hidden
-  FROM temp.pragma_table_xinfo(?, 'main') WHERE hidden <> 1`
+export const TABLE_COLUMNS_SQL = `SELECT name, type, "notnull" AS required, hidden,
+    iif(cid = 0, (SELECT sql FROM main.sqlite_schema WHERE type = 'table' AND name = ?1 COLLATE NOCASE), NULL) AS sql
+  FROM temp.pragma_table_xinfo(?1, 'main') WHERE hidden <> 1`
 
 /** Returns a row if a table has a foreign key to itself. */
 export const SELF_REFERENCES_SQL = `SELECT 1 FROM temp.pragma_foreign_key_list(?1, 'main') WHERE "table" = ?1 COLLATE NOCASE`

@@ -43,15 +43,40 @@ export async function importDatabase(
   )
 }
 
-/** Uploads a CSV file into a table. `options` are the query parameters. */
+/** The query parameters of the CSV endpoint. */
+export type CsvOptions = Readonly<
+  Record<
+    string,
+    string | number | boolean | (string | number)[] | Record<string, string> | undefined
+  >
+>
+
+export interface CsvResult {
+  readonly created: boolean
+  readonly rows: number
+  readonly skippedLines: number
+  readonly emptyRows: number
+  readonly columns: { name: string; type: string; samples?: { text: string; stored: string }[] }[]
+  readonly questions?: {
+    line: number
+    problem: string
+    answers: { options: CsvOptions; effect: string }[]
+  }[]
+}
+
+/** Uploads a CSV file into a table. Only a dry run can be aborted. */
 export async function loadCsv(
   gateway: Gateway,
-  { database, file, options }: { database: string; file: Blob; options: Record<string, string> },
+  { database, file, options }: { database: string; file: Blob; options: CsvOptions },
   onProgress: OnProgress,
-): Promise<{ rows: number }> {
-  const url = gateway.urlOf(['api', 'databases', database, 'csv'])
-  for (const [name, value] of Object.entries(options)) url.searchParams.set(name, value)
-  return JSON.parse(await upload(gateway, 'POST', url, file, onProgress)) as { rows: number }
+  dryRun?: AbortSignal,
+): Promise<CsvResult> {
+  const url = gateway.urlOf(['api', 'databases', database, 'csv'], dryRun && { dryRun: 'true' })
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined) continue
+    url.searchParams.set(name, typeof value === 'string' ? value : JSON.stringify(value))
+  }
+  return JSON.parse(await upload(gateway, 'POST', url, file, onProgress, dryRun)) as CsvResult
 }
 
 /** Uses XMLHttpRequest, because `fetch` does not report the progress of an upload. */
@@ -61,10 +86,11 @@ async function upload(
   url: URL,
   body: Blob,
   onProgress: OnProgress,
+  dryRun?: AbortSignal,
 ): Promise<string> {
   const request = new XMLHttpRequest()
   request.open(method, url)
-  for (const [header, value] of Object.entries(gateway.headers(true)))
+  for (const [header, value] of Object.entries(gateway.headers(!dryRun)))
     request.setRequestHeader(header, value)
   let onEvent = (): void => undefined
   request.upload.onprogress = ({ loaded, total }) => {
@@ -72,6 +98,7 @@ async function upload(
     onEvent()
   }
   request.onloadend = () => onEvent()
+  dryRun?.addEventListener('abort', () => request.abort())
   request.send(body)
   try {
     while (request.readyState !== request.DONE)
@@ -79,7 +106,7 @@ async function upload(
   } catch {
     request.abort()
   }
-  if (request.status === 0) throw noResponse(true)
+  if (request.status === 0) throw noResponse(!dryRun)
   if (request.status !== 200) throw gateway.toError(request.status, request.responseText)
   return request.responseText
 }

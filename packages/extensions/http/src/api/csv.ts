@@ -12,10 +12,37 @@ const Flag = v.pipe(
   v.picklist(['true', 'false']),
   v.transform((text) => text === 'true'),
 )
-const Names = v.pipe(
-  v.string(),
-  v.transform((text) => text.split(',').map((name) => name.trim())),
+/** A JSON array can hold names with commas. */
+function toList(text: string, otherwise: string[]): string[] {
+  try {
+    return v.parse(v.array(v.union([v.string(), v.number()])), JSON.parse(text)).map(String)
+  } catch {
+    return otherwise
+  }
+}
+const Names = described(
+  v.pipe(
+    v.string(),
+    v.transform((text) =>
+      toList(
+        text,
+        text.split(',').map((name) => name.trim()),
+      ),
+    ),
+  ),
+  'A comma-separated list, or a JSON array.',
 )
+const Lines = v.pipe(
+  Names,
+  v.transform((lines) => lines.map(Number)),
+)
+const Question = v.object({
+  line: Count,
+  problem: v.string(),
+  answers: v.array(v.object({ options: v.object({}), effect: v.string() })),
+})
+
+type Writable<T> = { -readonly [Name in keyof T]: Writable<T[Name]> }
 
 export const CSV_ENDPOINTS = [
   endpoint(
@@ -30,30 +57,48 @@ export const CSV_ENDPOINTS = [
         encoding: v.optional(v.string()),
         separator: v.optional(v.string()),
         headerLine: v.optional(v.pipe(v.string(), v.digits(), v.transform(Number))),
-        columns: described(v.optional(Names), 'Comma-separated names, if there is no header.'),
-        skipLines: v.optional(
-          v.pipe(
-            Names,
-            v.transform((lines) => lines.map(Number)),
-          ),
-        ),
+        quotes: v.optional(v.picklist(['double', 'none'])),
+        columns: v.optional(Names),
+        skipLines: v.optional(Lines),
+        keepLines: v.optional(Lines),
         skipColumns: v.optional(Names),
         decimal: v.optional(v.picklist(['point', 'comma'])),
         dateOrder: v.optional(v.picklist(['dmy', 'mdy', 'ymd'])),
-        text: described(v.optional(Names), 'Comma-separated columns to store as they are written.'),
-        null: v.optional(v.string()),
+        text: v.optional(Names),
+        types: described(
+          v.optional(v.pipe(v.string(), v.parseJson(), v.record(v.string(), v.string()))),
+          'A JSON object with the types of columns, such as `{"total":"decimal(12,2)"}`.',
+        ),
+        null: described(
+          v.optional(
+            v.pipe(
+              v.string(),
+              v.transform((text) => toList(text, [text])),
+            ),
+          ),
+          'A text that stands for NULL, or a JSON array of such texts.',
+        ),
         apostrophes: v.optional(v.picklist(['remove', 'keep'])),
         shortRows: v.optional(Flag),
         exact: v.optional(Flag),
+        mustCreate: described(v.optional(Flag), 'Refuse the file if the table exists.'),
+        dryRun: described(v.optional(Flag), 'Load nothing, and return samples and open questions.'),
       }),
       body: CSV,
       result: v.object({
         table: v.string(),
         created: v.boolean(),
         rows: Count,
-        columns: v.array(v.object({ name: v.string(), type: v.string() })),
+        columns: v.array(
+          v.object({
+            name: v.string(),
+            type: v.string(),
+            samples: v.optional(v.array(v.object({ text: v.string(), stored: v.string() }))),
+          }),
+        ),
         skippedLines: Count,
         emptyRows: Count,
+        questions: v.optional(v.array(Question)),
       }),
     },
     async ({ client, authorize, param, query, file, exchange, signal }) => {
@@ -64,7 +109,7 @@ export const CSV_ENDPOINTS = [
       const options = { ...query, signal }
       checkCsvOptions(options)
       exchange.hold(PARSING_BYTES)
-      // The file is read twice, and a slow upload must not hold the write lock.
+      // The file is read more than once, and a slow upload must not hold the write lock.
       const chunks: Uint8Array[] = []
       let size = 0
       for await (const chunk of file.chunks()) {
@@ -84,7 +129,7 @@ export const CSV_ENDPOINTS = [
       }
       const upload = { name: 'the file', size, read }
       const result = await loadCsvFile(client.database(database), upload, options)
-      return { ...result, columns: [...result.columns] }
+      return result as Writable<typeof result>
     },
   ),
 ]

@@ -2,72 +2,70 @@
 
 import type { DateOrder } from './options.ts'
 
-/**
- * - `iso` is stored as it is, and `date` has only one reading.
- * - `dmy` and `mdy` are valid in only that order, such as `25/01/2027`.
- * - `eitherOrder` is valid in both. So is `dotted`, but dots are used only with the day first.
- * - `shortYear` has a year of two digits.
- */
-export type DateForm = 'iso' | 'date' | 'dmy' | 'mdy' | 'eitherOrder' | 'dotted' | 'shortYear'
+/** For each order that explains the text, `YYYY-MM-DD`, with the time if there is one. */
+export interface DateText extends Readonly<Record<DateOrder, string | undefined>> {
+  /**
+   * - `iso` is stored as it is.
+   * - `dotted` is `05.01.2027`. Dots are used only with the day first.
+   * - `doubtful` may be a version or an account: `2024.1.5`, `4000/01/05`.
+   * - `short` has a year of two digits.
+   */
+  readonly style: 'iso' | 'formatted' | 'dotted' | 'doubtful' | 'short'
+}
 
 const ISO =
   /^\d{4}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12]\d|3[01])(?:[ T](?:[01]\d|2[0-3]):[0-5]\d(?::[0-5]\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)?)?$/
 const TIME =
   /(?:T|,?\s+(?:at )?)(\d\d?):([0-5]\d)(:[0-5]\d(?:[.,]\d+)?)?\s?(?:([ap])\.?m\.?)?\s?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?$/i
-const NUMERIC = /^(\d{1,4})([-/.]) ?(\d\d?)\2 ?(\d{1,4})\.?$/
+const NUMERIC =
+  /^(\d{1,4})([-/.]) ?(\d\d?)\2 ?(\d{1,4})\.?$|^(\d{4})[年년] ?(\d\d?)[月월] ?(\d\d?)[日일]$/
 const DAY_FIRST = /^(\d\d?)(?:st|nd|rd|th|\.)?[-/ ]?(\p{L}{3,})\.?,?[-/ ]?(\d\d|\d{4})$/u
 const MONTH_FIRST = /^(\p{L}{3,})\.?[- ](\d\d?)(?:st|nd|rd|th)?,?[- ](\d\d|\d{4})$/u
 const WEEKDAY = /^(?:mon|tues?|wed(?:nes)?|thu(?:rs)?|fri|sat(?:ur)?|sun)(?:day)?,? /i
 const BEGINS_LIKE_DATE =
-  /^(?:\p{L}+\.?,?[- ]){0,2}\d{1,4}(?:(?:st|nd|rd|th)?[-/. ,]|\p{L}{3,}\d\d)/u
+  /^(?:\p{L}+\.?,?[- ]){0,2}\d{1,4}(?:(?:st|nd|rd|th)?[-/. ,年년]|\p{L}{3,}\d\d)/u
 const DATE_CHARS_MAX = 64
 /** As in POSIX, a year of two digits is in 1969 to 2068. */
 const FIRST_SHORT_YEAR = 69
 
-export function dateForm(text: string): DateForm | undefined {
-  if (ISO.test(text) && text.slice(8, 10) <= '28') return 'iso'
+/** @param text a field without spaces around it */
+export function readDate(text: string): DateText | undefined {
+  if (ISO.test(text))
+    return exists(text) ? { dmy: text, mdy: text, ymd: text, style: 'iso' } : undefined
   if (text.length > DATE_CHARS_MAX || !BEGINS_LIKE_DATE.test(text)) return undefined
-  const [dmy, mdy] = [read(text, 'dmy'), read(text, 'mdy')]
-  const date = dmy ?? mdy ?? read(text, 'ymd')
-  if (!date) return undefined
-  if (ISO.test(text)) return 'iso'
-  if (date.hasShortYear) return 'shortYear'
-  if (!dmy || !mdy) return dmy ? 'dmy' : 'mdy'
-  if (dmy.iso === mdy.iso) return 'date'
-  return /^\d+\./.test(text) ? 'dotted' : 'eitherOrder'
-}
-
-/** Returns `YYYY-MM-DD`, with the time if there is one. Undefined if the date is invalid. */
-export function toIsoDate(text: string, order: DateOrder): string | undefined {
-  return ISO.test(text) ? text : read(text, order)?.iso
-}
-
-function read(text: string, order: DateOrder): { iso: string; hasShortYear: boolean } | undefined {
-  const time = TIME.exec(text)
-  const [year = '', month, day] = partsOf(text.slice(0, time?.index).replace(WEEKDAY, ''), order)
-  const hasShortYear = year.length === 2
-  if (!hasShortYear && year.length !== 4) return undefined
-  const century = hasShortYear ? (Number(year) < FIRST_SHORT_YEAR ? '20' : '19') : ''
-  const date = `${century}${year}-${pad(month)}-${pad(day)}`
-  // `Date` moves the 31st of a shorter month into the next one.
-  if (!ISO.test(date) || new Date(date).getUTCDate() !== Number(day)) return undefined
-  const iso = time ? `${date} ${toIsoTime(time)}` : date
-  return ISO.test(iso) ? { iso, hasShortYear } : undefined
-}
-
-/** Returns the year, month and day. */
-function partsOf(date: string, order: DateOrder): (string | undefined)[] {
-  const [, a, mark, b, c] = NUMERIC.exec(date) ?? []
-  if (a && b && c) {
-    // A version such as 1.2.10 is not a date.
-    if (mark === '.' && a.length + b.length + c.length < 6) return []
-    if (a.length === 4 || (order === 'ymd' && c.length < 4)) return [a, b, c]
-    return order === 'mdy' ? [c, a, b] : [c, b, a]
+  const time = text.includes(':') ? TIME.exec(text) : null
+  const date = text.slice(0, time?.index).replace(WEEKDAY, '')
+  const suffix = time ? ` ${toIsoTime(time)}` : ''
+  const toIso = (year: string, month = '', day = ''): string | undefined => {
+    const century = year.length !== 2 ? '' : Number(year) < FIRST_SHORT_YEAR ? '20' : '19'
+    const iso = `${century}${year}-${pad(month)}-${pad(day)}${suffix}`
+    return ISO.test(iso) && exists(iso) ? iso : undefined
   }
-  const dayFirst = DAY_FIRST.exec(date)
-  if (dayFirst) return [dayFirst[3], monthOf(dayFirst[2]!), dayFirst[1]]
-  const monthFirst = MONTH_FIRST.exec(date)
-  return monthFirst ? [monthFirst[3], monthOf(monthFirst[1]!), monthFirst[2]] : []
+  const inAnyOrder = (year: string, iso?: string, isDoubtful = false): DateText | undefined => {
+    const style = year.length === 2 ? 'short' : isDoubtful ? 'doubtful' : 'formatted'
+    return iso ? { dmy: iso, mdy: iso, ymd: iso, style } : undefined
+  }
+  const [isNumeric, a, mark, b, c, year, month, day] = NUMERIC.exec(date) ?? []
+  if (!isNumeric) {
+    const [, first, second, last] = DAY_FIRST.exec(date) ?? MONTH_FIRST.exec(date) ?? []
+    if (!first || !second || !last) return undefined
+    const [name, number] = /^\d/.test(first) ? [second, first] : [first, second]
+    return inAnyOrder(last, toIso(last, monthOf(name), number))
+  }
+  if (!a || !b || !c) return inAnyOrder(year!, toIso(year!, month, day))
+  if (a.length === 4) {
+    const isDoubtful = !time && (/^[\d.]+\d$/.test(date) || !/^(?:19|20)/.test(a))
+    return inAnyOrder(a, toIso(a, b, c), isDoubtful)
+  }
+  const [dmy, mdy, ymd] = [toIso(c, b, a), toIso(c, a, b), toIso(a, b, c)]
+  const style = c.length !== 4 ? 'short' : mark === '.' ? 'dotted' : 'formatted'
+  return (dmy ?? mdy ?? ymd) ? { dmy, mdy, ymd, style } : undefined
+}
+
+/** `Date` moves the 31st of a shorter month into the next one. */
+function exists(iso: string): boolean {
+  const day = iso.slice(8, 10)
+  return day <= '28' || new Date(iso.slice(0, 10)).getUTCDate() === Number(day)
 }
 
 function toIsoTime([, hour, minute, second = ':00', half, zone = '']: RegExpExecArray): string {
@@ -100,4 +98,10 @@ function monthOf(name: string): string | undefined {
     }
   }
   return months.get(name.toLowerCase())
+}
+
+/** Returns `HH:MM:SS` for a time of day such as `9:30 PM`, or else the text. */
+export function toIsoClock(text: string): string {
+  const time = TIME.exec(` ${text}`)
+  return time?.index === 0 ? toIsoTime(time) : text
 }

@@ -1,8 +1,10 @@
 // Finds the separator and the header from the beginning of a file.
 
-import { COLUMNS_MAX, CsvWriter } from '@quorumlite/wire'
-import { cellForm, isNumberOrDate, NULL_FORMS, NUMBER_FORMS } from './cell-form.ts'
-import { type CsvFormatOptions, type Refuse, shown } from './options.ts'
+import { CsvWriter, looksLikeNull } from '@quorumlite/wire'
+import { readDate } from './date-text.ts'
+import { readNumber } from './number-text.ts'
+import type { CsvAnswer, CsvFormatOptions, CsvQuestion } from './options.ts'
+import { answer, ask, shown } from './questions.ts'
 import { type CsvRow, type Dialect, isEmptyRow, RowReader } from './row-reader.ts'
 import { findColumn, type TableColumn } from './target-table.ts'
 
@@ -26,7 +28,7 @@ const SEPARATORS = [',', ';', '\t', '|', ', ', '; ']
 const SAMPLE_ROWS = 200
 
 interface Candidate {
-  readonly separator: string
+  readonly dialect: Dialect
   /** The rows that are not empty. */
   readonly rows: readonly CsvRow[]
   readonly failure: RowReader['failure']
@@ -35,13 +37,11 @@ interface Candidate {
   readonly score: number
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT */
 export function findLayout(
   sample: Sample,
   columns: readonly TableColumn[],
   options: CsvFormatOptions,
-  refuse: Refuse,
-): Layout {
+): Layout | CsvQuestion {
   const { text } = sample
   const newline = /\r*\n|\r/.exec(text.replaceAll(/"[^"]*"/g, ''))?.[0] === '\r' ? '\r' : '\n'
   // Excel's way to declare the separator.
@@ -49,76 +49,100 @@ export function findLayout(
   const firstLine = options.headerLine ?? (declared ? 2 : 1)
   const named = /^(?:tab|\\t)$/.test(options.separator ?? '') ? '\t' : options.separator
   const given = named ?? declared ?? (options.exact ? ',' : undefined)
-  const candidates = (given ? [given] : SEPARATORS).map((separator) =>
-    parseSample(sample, { separator, newline, firstLine, isPadded: false }),
-  )
-  const { separator, rows, width, failure } =
-    findDecimalColumn(candidates, options, refuse) ?? chooseSeparator(candidates, refuse)
-  if (rows.length === 0) throw refuse(failure?.line ?? firstLine, failure?.problem ?? 'no header')
+  const candidates = (given ? [given] : SEPARATORS).map((separator) => {
+    const parse = (hasQuotes: boolean): Candidate =>
+      parseSample(sample, { separator, newline, firstLine, isPadded: false, hasQuotes })
+    const candidate = parse(options.quotes !== 'none')
+    // Databases write tabs without quoting. If the first quote is invalid, that is the only reading.
+    const isUnquoted = separator === '\t' && !options.quotes && candidate.failure?.isFirstQuote
+    return isUnquoted ? parse(false) : candidate
+  })
+  const chosen = findDecimalColumn(candidates, options) ?? chooseSeparator(candidates)
+  if ('problem' in chosen) return chosen
+  const { dialect, rows, width, failure } = chosen
+  if (rows.length === 0) {
+    const problem = sample.isWholeFile ? 'no header' : 'no header, or one that is too long'
+    return failure ? askAboutSyntax(failure) : ask(firstLine, problem)
+  }
   const isGiven = options.headerLine !== undefined || options.exact
   const header =
     options.columns && options.headerLine === undefined
       ? undefined
       : isGiven
         ? rows[0]!
-        : findHeader(rows, width, columns, refuse)
+        : findHeader(rows, width, columns)
+  if (header && 'problem' in header) return header
   const names = options.columns ?? namesOf(header!)
-  if (names.length > COLUMNS_MAX)
-    throw refuse(rows[0]!.line, `a table cannot have more than ${COLUMNS_MAX} columns`)
   const exactHeader = new CsvWriter({ format: 'exact', integers: 'bigint' }).line(names)
   const isPadded = !options.exact && hasPadding(header, rows)
   return {
-    dialect: { separator, newline, firstLine: header?.line ?? firstLine, isPadded },
+    dialect: { ...dialect, firstLine: header?.line ?? firstLine, isPadded },
     names,
     header,
     hasExactHeader: text.startsWith(exactHeader),
   }
 }
 
+export function askAboutSyntax(failure: NonNullable<RowReader['failure']>): CsvQuestion {
+  return ask(failure.line, failure.problem, failure.isFirstQuote && WITHOUT_QUOTES)
+}
+
+export const WITHOUT_QUOTES: CsvAnswer = answer(
+  { quotes: 'none' },
+  'read quotes as ordinary characters',
+)
+
+export function numberedNames(count: number): string[] {
+  return Array.from({ length: count }, (_, i) => `column${i + 1}`)
+}
+
 function parseSample({ text, isWholeFile }: Sample, dialect: Dialect): Candidate {
   const reader = new RowReader(dialect)
-  const parsed = [...reader.push(text), ...(isWholeFile && !reader.failure ? reader.end() : [])]
-  const rows = parsed.filter((row) => !isEmptyRow(row)).slice(0, SAMPLE_ROWS)
+  const rows: CsvRow[] = []
+  for (const groups of [reader.push(text), isWholeFile ? reader.end() : []])
+    for (const row of Iterator.from(groups).flatMap((group) => group))
+      if (rows.length < SAMPLE_ROWS && !isEmptyRow(row)) rows.push(row)
   const counts = new Map<number, number>()
   for (const { cells } of rows)
     if (cells.length > 1) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1)
   const [width = 1, score = 0] = [...counts].sort((a, b) => b[1] - a[1] || b[0] - a[0])[0] ?? []
-  return { separator: dialect.separator, rows, failure: reader.failure, width, score }
+  return { dialect, rows, failure: reader.failure, width, score }
 }
 
 /** A spreadsheet with decimal commas writes a single column without a separator or quotes. */
 function findDecimalColumn(
   candidates: readonly Candidate[],
   { columns, decimal }: CsvFormatOptions,
-  refuse: Refuse,
-): Candidate | undefined {
-  const single = candidates.find(({ separator, width }) => separator === ';' && width === 1)
+): Candidate | CsvQuestion | undefined {
+  const single = candidates.find(({ dialect, width }) => dialect.separator === ';' && width === 1)
   const [first, ...later] = single?.rows ?? []
   if (!first || candidates.length === 1 || /[\t|]/.test(first.cells[0]!)) return undefined
   const hasComma = ({ cells, quoted }: CsvRow): boolean => !quoted && cells[0]!.includes(',')
   if (columns ? columns.length > 1 : hasComma(first)) return undefined
-  const forms = [...NUMBER_FORMS, ...NULL_FORMS, 'doubtful', 'signed']
-  if (!later.every(({ cells }) => forms.includes(cellForm(cells[0]!)))) return undefined
+  const texts = later.map(({ cells }) => cells[0]!.trim())
+  if (!texts.every((text) => readNumber(text) ?? looksLikeNull(text))) return undefined
   if (decimal === 'comma') return single
   const example = later.find(hasComma)
   if (!example) return undefined
-  throw refuse(
+  return ask(
     example.line,
-    `${shown(example.cells[0]!)} is either one number or several fields: pass --decimal comma, or --separator with --header-line or --columns`,
+    `${shown(example.cells[0]!)} is either one number or several fields`,
+    answer({ separator: ';' }, 'read one number'),
+    answer({ separator: ',' }, 'read several fields'),
   )
 }
 
-function chooseSeparator(candidates: readonly Candidate[], refuse: Refuse): Candidate {
+function chooseSeparator(candidates: readonly Candidate[]): Candidate | CsvQuestion {
   const [best, second] = candidates
     .filter(isTable)
     .sort((a, b) => b.score - a.score || b.width - a.width)
   if (!best) return { ...candidates[0]!, width: 1 }
   const isTied = second?.score === best.score && second.width === best.width
-  if (!isTied || second.separator[0] === best.separator[0]) return best
-  throw refuse(
-    best.rows[0]!.line,
-    `the fields could be separated by ${shown(best.separator)} or by ${shown(second.separator)}: choose one with --separator`,
+  if (!isTied || second.dialect.separator[0] === best.dialect.separator[0]) return best
+  const answers = [second, best].map(({ dialect: { separator } }) =>
+    answer({ separator: separator.replace('\t', 'tab') }, `split at ${shown(separator)}`),
   )
+  return ask(best.rows[0]!.line, 'two separators fit the file', ...answers)
 }
 
 /** False if the separator merely occurs in some values of a single column. */
@@ -133,8 +157,7 @@ function findHeader(
   rows: readonly CsvRow[],
   width: number,
   columns: readonly TableColumn[],
-  refuse: Refuse,
-): CsvRow {
+): CsvRow | CsvQuestion {
   const usedWidth = Math.max(
     1,
     ...rows
@@ -152,26 +175,35 @@ function findHeader(
     return known.length > filledCells(row).length / 2 && filledCells(row).length > usedWidth / 2
   })
   if (named) return named
-  const [titles, data] = [rows.slice(0, index), rows.slice(index + 1)]
-  const valueColumns = [...header.cells.keys()].filter((i) => hasOnlyValues(data, i))
-  const values = header.cells.filter((cell, i) => !header.quoted?.[i] && isNumberOrDate(cell))
+  const data = rows.slice(index + 1)
+  const valueColumns = [...header.cells.keys()].filter((i) => hasMostlyValues(data, i))
+  const values = header.cells.filter(isNumberOrDate)
   const areYears = values.length > 1 && values.every((cell) => /^(?:19|20)\d\d$/.test(cell.trim()))
-  const hasLabels = valueColumns.some((i) => !isNumberOrDate(header.cells[i]!))
-  const isAllQuoted = header.cells.length > 1 && header.cells.every((_, i) => header.quoted?.[i])
-  const looksLikeData = values.length > 0 || (isAllQuoted && valueColumns.length > 0)
-  if (looksLikeData && !areYears && !hasLabels) {
-    throw refuse(
+  const hasLabels = valueColumns.some((i) => {
+    const cell = header.cells[i]!.trim()
+    return /\p{L}/u.test(cell) && !isNumberOrDate(cell) && !looksLikeNull(cell)
+  })
+  const useLine = (line: number): CsvAnswer =>
+    answer({ headerLine: line }, `take the names from line ${line}`)
+  const first = rows[0]!
+  if (values.length > 0 && !areYears && !hasLabels) {
+    const unnamed = { columns: numberedNames(Math.max(width, header.cells.length)) }
+    return ask(
       header.line,
-      `${shown(header.cells.join(' '))} looks like data, not like column names: name the columns with --columns, or pass --header-line or --separator`,
+      `${shown(header.cells.join(' '))} looks like data, not like column names`,
+      answer(unnamed, 'load it as a row, under these names'),
+      useLine(header.line),
+      index > 0 && useLine(first.line),
     )
   }
-  const hasGap = header.line > rows[0]!.line + index
-  const areSentences =
-    titles.every((row) => filledCells(row).length === 1 && !isSingleWord(row)) && !isProse(header)
-  if (index === 0 || hasGap || hasLabels || areYears || areSentences) return header
-  throw refuse(
-    rows[0]!.line,
-    `the column names could be in this line or in line ${header.line}: choose one with --header-line, and check --separator`,
+  // Lines are titles only if an empty line or the types of the columns set the header apart.
+  if (index === 0 || header.line > first.line + index || hasLabels || areYears) return header
+  const isOneColumn = first.cells.length === 1 && index === 1
+  return ask(
+    first.line,
+    `the column names could be in this line or in line ${header.line}`,
+    useLine(header.line),
+    isOneColumn ? answer({ separator: 'tab' }, 'read a single column') : useLine(first.line),
   )
 }
 
@@ -191,17 +223,24 @@ function isTitle(row: CsvRow, next: CsvRow | undefined, width: number): boolean 
   return (isRemark && (isApart || hasValue || first.includes(' '))) || (hasValue && isApart)
 }
 
-function hasOnlyValues(rows: readonly CsvRow[], column: number): boolean {
-  const cells = rows.map((row) => row.cells[column]?.trim() ?? '').filter(Boolean)
-  return cells.length > 0 && cells.every(isNumberOrDate)
+function hasMostlyValues(rows: readonly CsvRow[], column: number): boolean {
+  const cells = rows
+    .map((row) => row.cells[column]?.trim() ?? '')
+    .filter((cell) => cell !== '' && !looksLikeNull(cell))
+  return cells.filter(isNumberOrDate).length > cells.length / 2
 }
 
 function filledCells({ cells }: CsvRow): string[] {
   return cells.filter((cell) => cell.trim() !== '')
 }
 
-function isSingleWord({ cells }: CsvRow): boolean {
-  return cells.length === 1 && !/[\s#]/.test(cells[0]!)
+function isNumberOrDate(cell: string): boolean {
+  const text = unpadded(cell)
+  return (readNumber(text) ?? readDate(text)) !== undefined
+}
+
+function unpadded(cell: string): string {
+  return cell.trim().replace(/^"(.*)"$/, '$1')
 }
 
 /** Whether each separator is followed by a space, as the commas of a sentence are. */
@@ -223,6 +262,6 @@ function hasPadding(header: CsvRow | undefined, rows: readonly CsvRow[]): boolea
 
 function namesOf({ cells, quoted }: CsvRow): string[] {
   return cells.map((cell, i) =>
-    (quoted?.[i] ? cell : cell.trim().replace(/^"(.*)"$/, '$1')).replaceAll(/\s+/g, ' ').trim(),
+    (quoted?.[i] ? cell : unpadded(cell)).replaceAll(/\s+/g, ' ').trim(),
   )
 }

@@ -1,38 +1,38 @@
-// The conversion of a column depends on all its fields. A small file is checked first, and then
-// inserted. A large one is inserted while it is checked, with the plan that fits its beginning. If
-// the rest calls for another plan, that is rolled back, and the file is read again.
+// The conversion of a column depends on all its fields, so a file is read twice: once to examine it,
+// without a lock, and once to insert its rows.
 
-import type { Database, Transaction } from '@quorumlite/client'
-import { checkOptions, QuorumliteError, rule } from '@quorumlite/wire'
-import { decodeText } from '../input/decode-text.ts'
-import { type CsvFile, CsvLoad, Misprediction } from './csv-load.ts'
-import { findLayout, type Sample } from './find-layout.ts'
-import { type LoadCsvOptions, type LoadCsvResult, refusalsOf } from './options.ts'
-import type { Plan } from './plan-columns.ts'
-import { Survey } from './survey.ts'
-import { readColumns } from './target-table.ts'
-
-const SAMPLE_CHARS = 64 * 1024
-/** A larger file is inserted with the plan for this many rows. */
-const PREDICTING_ROWS = 10_000
-/** A header can be this long. */
-const SAMPLE_CHARS_MAX = 1024 * 1024
+import type { Database } from '@quorumlite/client'
+import { checkOptions, QuorumliteError, quoteName, rule } from '@quorumlite/wire'
+import type { CsvFile } from './csv-file.ts'
+import { examineFile } from './examine-file.ts'
+import { insertRows, MisfitFound } from './insert-rows.ts'
+import type { LoadCsvOptions, LoadCsvResult } from './options.ts'
+import { typeName } from './plan-columns.ts'
+import { CsvRefusal, shown } from './questions.ts'
+import { parseType, readColumns } from './target-table.ts'
 
 const RULES = rule.object<LoadCsvOptions>({
   table: rule.required(rule.text),
   encoding: rule.text,
   separator: rule.text,
+  quotes: rule.oneOf('double', 'none'),
   headerLine: rule.integer(1, 1_000_000),
   columns: rule.array(rule.text),
   skipLines: rule.array(rule.integer(1)),
+  keepLines: rule.array(rule.integer(1)),
   skipColumns: rule.array(rule.text),
   decimal: rule.oneOf('point', 'comma'),
   dateOrder: rule.oneOf('dmy', 'mdy', 'ymd'),
   text: rule.array(rule.text),
-  null: rule.text,
+  types: { ...rule.anyObject, isRequired: false },
+  null: rule.where('a string, or an array of strings', (value) =>
+    [value].flat().every(rule.text.accepts),
+  ),
   apostrophes: rule.oneOf('remove', 'keep'),
   shortRows: rule.boolean,
   exact: rule.boolean,
+  mustCreate: rule.boolean,
+  dryRun: rule.boolean,
   onProgress: rule.callback,
   createDatabase: rule.internal(rule.callback),
   timeoutMs: rule.number(0),
@@ -42,12 +42,18 @@ const RULES = rule.object<LoadCsvOptions>({
 /** @throws OptionError */
 export function checkCsvOptions(options: LoadCsvOptions): void {
   checkOptions(options, RULES)
-  const { table, separator = ',' } = options
+  const { table, separator = ',', types = {} } = options
   const refuse = (message: string): never => {
     throw new QuorumliteError('INVALID_ARGUMENT', message)
   }
   if (!table) refuse('the name of a table is required')
   if (/^$|["\r\n]/.test(separator)) refuse('the separator cannot be a quote or a line break')
+  for (const [name, type] of Object.entries(types)) {
+    if (typeof type === 'string' && parseType(type)) continue
+    refuse(
+      `the type of column ${shown(name)} must be text, integer, real, boolean, blob, datetime, date, time, timestamp, timestamptz, decimal, or such as decimal(12,2)`,
+    )
+  }
 }
 
 /** As `loadCsv`, for options that are checked already. */
@@ -56,54 +62,42 @@ export async function loadCsvFile(
   file: CsvFile,
   options: LoadCsvOptions,
 ): Promise<LoadCsvResult> {
-  const { table, createDatabase, signal, timeoutMs = Infinity } = options
-  const refuse = refusalsOf(file.name)
-  const existing = await readColumns(db, table, signal && { signal }).catch((error: unknown) => {
+  const { table, dryRun = false, createDatabase, signal, timeoutMs = Infinity } = options
+  const found = await readColumns(db, table, signal && { signal }).catch((error: unknown) => {
     const isMissing = error instanceof QuorumliteError && error.code === 'DATABASE_NOT_FOUND'
     if (!isMissing || !createDatabase) throw error
   })
-  const layout = findLayout(await readSample(file, options), existing ?? [], options, refuse)
-  const load = new CsvLoad(file, layout, existing ?? [], options)
-  let { survey, isComplete } = await load.survey(PREDICTING_ROWS)
-  let isMissing = existing === undefined
-  const write = async (plan: Plan, checking?: () => Survey): Promise<number> => {
-    if (isMissing) await createDatabase!()
-    isMissing = false
-    const work = (tx: Transaction): Promise<number> =>
-      checking ? load.insertPredicted(tx, plan, checking()) : load.insert(tx, plan)
-    return db.transaction(work, { long: true, retries: 2, timeoutMs, ...(signal && { signal }) })
+  const existing = found ?? []
+  if (options.mustCreate && existing.length > 0) {
+    const message = `table ${quoteName(table)} already exists`
+    throw new QuorumliteError('SQL_ERROR', message, { hint: 'Nothing was loaded.' })
   }
-  let rows: number | undefined
-  const predicted = isComplete ? undefined : load.tryPlan(survey)
-  if (predicted) {
-    const checking = (): Survey => (survey = new Survey(layout, options, refuse))
-    rows = await write(predicted, checking).catch((error: unknown) => {
-      if (!(error instanceof Misprediction)) throw error
-      isComplete = error.isSurveyComplete
-      return undefined
-    })
-  }
-  if (rows === undefined && !isComplete) ({ survey } = await load.survey(Infinity))
-  const plan = load.plan(survey)
-  rows ??= await write(plan)
-  return {
+  const { plan, questions } = await examineFile(file, existing, options, dryRun)
+  const result = {
     table,
-    created: !existing?.length,
-    rows,
-    columns: plan.columns.map(({ name, type }) => ({ name, type })),
-    skippedLines: layout.dialect.firstLine - 1,
-    emptyRows: plan.keepsEmptyRows ? 0 : survey.emptyRows,
+    created: existing.length === 0,
+    rows: plan?.survey.rows ?? 0,
+    columns: (plan?.columns ?? []).map(({ name, target, declared }, i) => ({
+      name: target?.name ?? name,
+      type: typeName(target ?? declared),
+      ...(dryRun && { samples: plan?.samples?.[i] ?? [] }),
+    })),
+    skippedLines: (plan?.layout.dialect.firstLine ?? 1) - 1,
+    emptyRows: plan?.survey.emptyRows ?? 0,
   }
-}
-
-async function readSample(file: CsvFile, options: LoadCsvOptions): Promise<Sample> {
-  const { encoding, headerLine = 1 } = options
-  let text = ''
-  for await (const part of decodeText(file.read(), file.name, encoding)) {
-    text += part
-    if (text.length < SAMPLE_CHARS) continue
-    const hasHeader = text.split(/\r\n?|\n/, headerLine + 1).length > headerLine
-    if (hasHeader || text.length > SAMPLE_CHARS_MAX) return { text, isWholeFile: false }
+  if (dryRun) return { ...result, questions }
+  if (!plan || questions.length > 0) throw new CsvRefusal(file.name, questions)
+  if (!found) await createDatabase!()
+  try {
+    const rows = await db.transaction((tx) => insertRows(tx, file, plan, existing, options), {
+      long: true,
+      retries: 2,
+      timeoutMs,
+      ...(signal && { signal }),
+    })
+    return { ...result, rows }
+  } catch (error) {
+    if (!(error instanceof MisfitFound)) throw error
+    throw new CsvRefusal(file.name, (await examineFile(file, existing, options, true)).questions)
   }
-  return { text, isWholeFile: true }
 }

@@ -10,8 +10,8 @@ import type { LoadCsvOptions, LoadCsvResult } from './options.ts'
  * Columns are matched by name. Memory use does not depend on the size of the file.
  *
  * @param source a path, the bytes of the file, or a stream. It may be compressed with gzip
- * @throws QuorumliteError INVALID_ARGUMENT with the line and the option to set, if the file is
- * ambiguous or does not fit the table; the error of a row that violates a constraint, with its
+ * @throws QuorumliteError INVALID_ARGUMENT if the file is ambiguous or does not fit the table. Its
+ * `questions` list every problem, with the line and the options that settle it; the error of a row that violates a constraint, with its
  * line; any error that a transaction can throw
  * @example
  * const { rows } = await loadCsv(db, 'customers.csv', { table: 'customer', dateOrder: 'dmy' })

@@ -1,49 +1,44 @@
-// Reads numbers as people write them, and tells them from identifiers that only look like numbers.
+// Reads numbers as people write them.
 
-export type DecimalMark = 'point' | 'comma'
+import type { DecimalMark } from './options.ts'
 
 /**
- * - `integer` and `real` are written as a program would write them. A `big` integer needs a bigint.
- * - `point` and `comma` are formatted, and show their decimal mark. `formatted` shows none.
- * - `1.234` is `eitherPoint`, and `1,234` is `eitherComma`.
- * - `doubtful` is a number only among other numbers: `555 123`, `(5)`, `10.100.200.250`.
- * - `power` is `2E10`, which is a number only among fractional numbers.
- * - `oddPower` is `12E3`, which no program writes. It is a number only in a column for fractions.
- * - `signed` is `+49`, which is a number only among negative or fractional numbers.
- * - As a number, a `code` would change: `01067`, `+4930123456`, 20 digits.
- * - A `precise` fraction has more digits than a REAL.
+ * - `plain` is written as a program would write it, and `formatted` as an amount: `$1,234.50`.
+ * - `doubtful` may be an amount or something else: `555 123`, `(415)`, `3-`, `PHP 8`.
+ * - `power` is `2E10`, which is a number only among fractions.
+ * - A `code` changes if it is stored as a number: `01067`, `+4930123456`, `12E3`.
  */
-export type NumberForm =
-  | 'integer'
-  | 'negative'
-  | 'big'
-  | 'real'
-  | 'point'
-  | 'comma'
-  | 'formatted'
-  | 'eitherPoint'
-  | 'eitherComma'
-  | 'doubtful'
-  | 'power'
-  | 'oddPower'
-  | 'signed'
-  | 'code'
-  | 'precise'
+export type NumberStyle = 'plain' | 'formatted' | 'doubtful' | 'power' | 'code'
 
-export const CURRENCY: RegExp = /\p{Sc}/u
-const SHORT_INTEGER = /^(?:0|-?[1-9]\d{0,14})$/
-const SHORT_REAL = /^-?(?:0|[1-9]\d{0,7})\.\d{1,7}$/
-const EITHER = /^-?[1-9]\d{0,2}[.,]\d{3}$/
-const NUMBER =
-  /^(\()?([-+−]?)(\p{Sc}\s?)?([-−]?)((?:[\d.,][\d.,'’\s]*)?\d)([eE][-+]?\d+)?(\s?\p{Sc})?(-?)(\))?$/u
-const NUMBER_CHARS_MAX = 64
+/** For each decimal mark that explains the text, the number in JavaScript's syntax. */
+export interface NumberText extends Readonly<Record<DecimalMark, string | undefined>> {
+  readonly style: NumberStyle
+  readonly currency: string | undefined
+  readonly hasPlus: boolean
+}
+
+const PLAIN = /^-?(?:0|[1-9]\d*)(?:\.\d+)?$/
+const GROUPED_ONCE = /^-?[1-9]\d{0,2}\.\d{3}$/
+/** A symbol such as `€` or `R$`, a national abbreviation, or what may be an ISO 4217 code. */
+const CURRENCY =
+  /[A-Z]{0,3}\p{Sc}(?:US|CA)?|(?:[kK]r|Fr|Rs|Rp|лв|руб|грн|р)\.?|zł|Kč|Ft|lei|RM|[円元원]|[A-Z]{3}/u
+    .source
+const NUMBER = new RegExp(
+  `^(\\()?([-+−–]\\s?)?(?:(${CURRENCY})\\s*)?([-+−–(]\\s?)?((?:[\\d.,][\\d.,'’\\s]*)?\\d)([eE][-+]?\\d+)?(-)?(?:\\s?(${CURRENCY}))?(\\))?$`,
+  'u',
+)
+/** Zero in the accounting format of spreadsheets. */
+const DASH = /^(?:(\p{Sc})\s*-|-\s*(\p{Sc}))$/u
+/** How `CsvWriter` and SQLite write infinity. */
+const INFINITY = /^-?9(?:e|\.0e\+)999$/
+const FULL_WIDTH_DIGIT = /[\uff10-\uff19]/
+const FORMATTED_CHARS_MAX = 64
 /** The whole part may be grouped in thousands, or as in India. */
 const SYNTAX: Readonly<Record<DecimalMark, RegExp>> = {
   point: /^(\d*|[1-9]\d{0,2}([,'’\s])\d{3}(?:\2\d{3})*|[1-9]\d?(?:,\d\d)+,\d{3})(?:\.(\d+))?$/,
   comma: /^(\d*|[1-9]\d{0,2}([.'’\s])\d{3}(?:\2\d{3})*)(?:,(\d+))?$/,
 }
-/** How `CsvWriter` and SQLite write infinity. */
-const INFINITY = /^-?9(?:e|\.0e\+)999$/
+const CURRENCY_CODES: ReadonlySet<string> = new Set(Intl.supportedValuesOf('currency'))
 
 /** The value of up to nine digits without a leading zero, or -1. It is faster than `Number`. */
 export function smallInteger(text: string): number {
@@ -58,64 +53,70 @@ export function smallInteger(text: string): number {
   return value
 }
 
-/** True only for text that cannot be a number. */
-export function startsWithWord(text: string): boolean {
-  return text.charCodeAt(0) >= 0x41 && text.charCodeAt(0) < 0x80
-}
-
-export function numberForm(text: string): NumberForm | undefined {
-  if (startsWithWord(text)) return undefined
-  if (SHORT_INTEGER.test(text)) return text[0] === '-' ? 'negative' : 'integer'
-  if (SHORT_REAL.test(text)) return EITHER.test(text) ? 'eitherPoint' : 'real'
-  if (text.length > NUMBER_CHARS_MAX) return /^[-+]?\d+(?:\.\d+)?$/.test(text) ? 'code' : undefined
-  const match = NUMBER.exec(text)
-  if (!match) return undefined
-  if (INFINITY.test(text)) return 'real'
-  const [, opening, sign, before, inner, body = '', exponent, after, trailing, closing] = match
-  const signs = [opening, sign, inner, trailing].filter(Boolean).length
-  if (!opening !== !closing || signs > 1 || (before && after)) return undefined
-  const [asPoint, asComma] = [SYNTAX.point.test(body), SYNTAX.comma.test(body)]
-  if (!asPoint && !asComma) return undefined
-  if (/^0\d/.test(body)) return 'code'
-  if (EITHER.test(body) && !exponent) return body.includes('.') ? 'eitherPoint' : 'eitherComma'
-  const mark = asPoint && !(asComma && body.includes(',')) ? 'point' : 'comma'
-  const plain = toPlain(text, mark)
-  const hasCurrency = Boolean(before ?? after)
-  if (/[.e]/i.test(plain)) {
-    if (!fitsReal(plain)) return 'precise'
-    if (exponent) {
-      // Programs write at least two of these: one digit before the mark, a mark, and a sign.
-      const isNormal = /^\d(?!\d)/.test(body)
-      const traits = [isNormal, /[.,]/.test(body), /[-+]/.test(exponent)].filter(Boolean).length
-      if (traits < 2) return isNormal && body !== '0' ? 'power' : 'oddPower'
-    }
-    if (plain === text) return 'real'
-    return /[.,]/.test(body) ? mark : 'formatted'
+/** @param text a field without spaces around it */
+export function readNumber(text: string): NumberText | undefined {
+  if (PLAIN.test(text)) {
+    const isGrouped = text[text.length - 4] === '.' && GROUPED_ONCE.test(text)
+    const comma = isGrouped ? text.replace('.', '') : text.includes('.') ? undefined : text
+    return { point: text, comma, style: 'plain', currency: undefined, hasPlus: false }
   }
-  if (BigInt.asIntN(64, BigInt(plain)) !== BigInt(plain)) return 'code'
-  if (sign === '+' && !hasCurrency) return plain.length > 6 ? 'code' : 'signed'
-  if (plain === text && text !== '-0') return 'big'
-  if (!hasCurrency && (opening || / |^(?:\d+\.){3}\d+$/.test(body))) return 'doubtful'
-  return /[.,]/.test(body) ? mark : 'formatted'
+  if (text.length > FORMATTED_CHARS_MAX) return undefined
+  const match = NUMBER.exec(FULL_WIDTH_DIGIT.test(text) ? text.normalize('NFKC') : text)
+  if (!match) {
+    const [, before, currency = before] = DASH.exec(text) ?? []
+    if (!currency) return undefined
+    return { point: '0', comma: '0', style: 'formatted', currency, hasPlus: false }
+  }
+  const [, opening, outer, before, inner, body = '', exponent = '', trailing, after, closing] =
+    match
+  const [sign, ...otherSigns] = [opening, outer, inner, trailing].filter(Boolean)
+  const currency = before ?? after
+  const isCode = /^[A-Z]{3}$/.test(currency ?? '')
+  if (otherSigns.length > 0 || (sign?.[0] === '(') !== Boolean(closing)) return undefined
+  if ((before && after) || (isCode && !CURRENCY_CODES.has(currency!))) return undefined
+  const hasPlus = sign?.[0] === '+'
+  const read = (mark: DecimalMark): string | undefined => {
+    const [, whole, , fraction] = SYNTAX[mark].exec(body) ?? []
+    if (whole === undefined) return undefined
+    const digits = whole.replaceAll(/\D/g, '') || '0'
+    return `${sign && !hasPlus ? '-' : ''}${digits}${fraction ? `.${fraction}` : ''}${exponent}`
+  }
+  const [point, comma] = [read('point'), read('comma')]
+  if (!point && !comma) return undefined
+  const hasMark = /[.,]/.test(body)
+  let style: NumberStyle = 'formatted'
+  if (/^0\d/.test(body) || (hasPlus && !currency && /^\d{7,}$/.test(body))) style = 'code'
+  else if (exponent) {
+    // Programs write at least two of these: one digit before the mark, a mark, and a sign.
+    const isNormal = /^\d(?!\d)/.test(body)
+    const traits = [isNormal, hasMark, /[-+]/.test(exponent)].filter(Boolean).length
+    if (traits < 2 && !INFINITY.test(text)) style = isNormal && body !== '0' ? 'power' : 'code'
+    else if (point === text) style = 'plain'
+  } else if (isCode) style = /[.,'’\s]\d\d/.test(body) ? 'formatted' : 'doubtful'
+  else if (currency) style = 'formatted'
+  else if (/^(?:\d+\.){3}\d+$/.test(body)) style = 'doubtful'
+  else if (!hasMark && (closing || trailing || match[0].includes(' '))) style = 'doubtful'
+  else if (/^[-+]?[\d.]+$/.test(text) && point) style = 'plain'
+  return { point, comma, style, currency, hasPlus }
 }
 
-/** Rewrites a text that has a `numberForm` in JavaScript's syntax. */
-export function toPlain(text: string, mark: DecimalMark): string {
-  const [, opening, sign, , inner, body = '', exponent = '', , trailing] = NUMBER.exec(text)!
-  const isNegative = opening || inner || trailing || (sign && sign !== '+')
-  const digits = body.replaceAll(mark === 'point' ? /[^\d.]/g : /[^\d,]/g, '').replace(',', '.')
-  return `${isNegative ? '-' : ''}${digits}${exponent}`
-}
+/** The storage class that keeps every digit of a number in JavaScript's syntax. */
+export function storageOf(plain: string): 'INTEGER' | 'BIGINT' | 'REAL' | 'TEXT' {
+  const isPower = plain.includes('e') || plain.includes('E')
+  const isWhole = !isPower && !plain.includes('.')
+  if (isWhole && (plain.length < 16 || Number.isSafeInteger(Number(plain)))) return 'INTEGER'
+  if (isWhole)
+    return plain.length < 30 && BigInt.asIntN(64, BigInt(plain)) === BigInt(plain)
+      ? 'BIGINT'
+      : 'TEXT'
 
-/** Whether the nearest REAL, printed with as many digits, gives the same digits. */
-function fitsReal(plain: string): boolean {
+  if ((plain.length <= 16 && !isPower) || INFINITY.test(plain)) return 'REAL'
+  // The nearest REAL, printed with as many digits, has to give the same digits.
   const digitsOf = (text: string): string =>
-    text
-      .replaceAll(/e.*|\D/gi, '')
-      .replace(/^0+/, '')
-      .replace(/0+$/, '')
+    text.replaceAll(/e.*|\D/gi, '').replace(/^0*(.*[1-9])?0*$/, '$1')
   const [value, digits] = [Number(plain), digitsOf(plain)]
-  if (digits === '') return true
-  if (!Number.isFinite(value)) return false
-  return [String(value), value.toPrecision(digits.length)].some((it) => digitsOf(it) === digits)
+  if (digits === '') return 'REAL'
+  if (!Number.isFinite(value) || digits.length > 100) return 'TEXT'
+  const printed = [String(value), value.toPrecision(digits.length)]
+  return printed.some((it) => digitsOf(it) === digits) ? 'REAL' : 'TEXT'
 }

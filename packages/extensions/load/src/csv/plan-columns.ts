@@ -1,179 +1,185 @@
-import { foldName, QuorumliteError } from '@quorumlite/wire'
-import { NULL_FORMS, NUMBER_FORMS } from './cell-form.ts'
-import { allForms, chooseReading, type FileTraits, typeFor } from './column-reading.ts'
-import { dateOrderOf, decimalMarkOf, firstOf } from './conventions.ts'
+import { COLUMNS_MAX, foldName, printColumnType, QuorumliteError } from '@quorumlite/wire'
+import { chooseReading, type Reading } from './column-reading.ts'
+import { type ColumnSurvey, MARKS, ORDERS } from './column-survey.ts'
 import {
-  booleanConverter,
+  blobConverter,
   type Converter,
   dateConverter,
-  exactConverter,
+  exactValue,
   numberConverter,
   textConverter,
 } from './converters.ts'
-import { hasDottedCodes } from './dotted-codes.ts'
 import type { Layout } from './find-layout.ts'
-import { type CsvFormatOptions, type Refuse, shown } from './options.ts'
-import { refuseStrayRows } from './stray-rows.ts'
-import type { ColumnSurvey, Survey } from './survey.ts'
-import { findColumn, howToRetype, kindOf, type TableColumn } from './target-table.ts'
+import type { CsvFormatOptions, CsvQuestion } from './options.ts'
+import { answer, ask, shown } from './questions.ts'
+import type { Survey } from './survey.ts'
+import {
+  type Declaration,
+  findColumn,
+  kindOf,
+  parseType,
+  type TableColumn,
+} from './target-table.ts'
 
-export interface ColumnPlan {
-  /** The index of the column's field in a row of the file. */
-  readonly index: number
-  readonly name: string
-  readonly type: string
-  /** Names the conversion, so that two plans can be compared as JSON. */
-  readonly conversion: string
-  readonly convert: Converter
-  /** What to do about a field that `convert` refuses. */
-  readonly remedy: string
-}
-
-export interface Plan {
-  readonly columns: readonly ColumnPlan[]
-  readonly keepsEmptyRows: boolean
-}
-
-interface Field {
+/** A column of the file that is loaded. */
+export interface Field {
+  /** The index of the field in a row of the file. */
   readonly index: number
   readonly name: string
   readonly survey: ColumnSurvey
   readonly target: TableColumn | undefined
+  /** The type of the table's column, or else that of the `types` option. */
+  readonly declared: Declaration
+  readonly isNamed: boolean
+  /** Whether the options or the table ask for the text as it is written. */
+  readonly isText: boolean
+}
+
+export interface ColumnPlan extends Field {
+  readonly convert: Converter
 }
 
 /**
- * Decides where each field goes, and what it becomes.
+ * Decides which column of the table each field goes to.
  *
  * @param existing the columns of the table; empty if it has to be created
- * @throws QuorumliteError INVALID_ARGUMENT if the file is ambiguous, or does not fit the table
+ * @throws QuorumliteError INVALID_ARGUMENT if an option names no column, or contradicts the table
  */
-export function planColumns(
-  layout: Layout,
+export function matchFields(
+  { names, dialect: { firstLine } }: Layout,
   survey: Survey,
   existing: readonly TableColumn[],
-  options: CsvFormatOptions,
-  refuse: Refuse,
-): Plan {
-  const fields = matchFields(layout, survey, existing, options, refuse)
-  const asText = (options.text ?? []).map((name) => {
-    const field = findColumn(fields, name)
-    if (field) return field
-    throw new QuorumliteError('INVALID_ARGUMENT', `--text: the file has no column ${shown(name)}`)
-  })
-  const traits = traitsOf(survey, options)
-  checkApostrophes(survey, traits, options, refuse)
-  const open = fields.filter((field) => !asText.includes(field))
-  if (!traits.exactness)
-    refuseStrayRows(survey, new Map(open.map(({ index, name }) => [index, name])), refuse)
-  const readings = fields.map((field) => {
-    const { name, survey, target } = field
-    if (!asText.includes(field)) {
-      const reading = chooseReading(survey, target, traits, refuse)
-      const isInferred = reading === 'number' && kindOf(target?.type ?? '') === 'any'
-      const hasCodes =
-        isInferred && hasDottedCodes(name, allForms(survey), survey.decimals, options, refuse)
-      return hasCodes ? 'text' : reading
-    }
-    // SQLite itself would still convert some text in a numeric column.
-    chooseReading(survey, target, { ...traits, exactness: 'given' }, refuse)
-    return 'text'
-  })
-  const valueFields = fields.filter((_, i) => readings[i] === 'number' || readings[i] === 'date')
-  const fileForms = new Map(valueFields.flatMap((field) => [...allForms(field.survey)]))
-  const context = { fileForms, separator: layout.dialect.separator, options, refuse }
-  const isAllQuoted =
-    !traits.exactness &&
-    layout.header?.quoted?.[0] === true &&
-    survey.columns.every(({ bare }) => bare.size === 0)
-  const columns = fields.map(({ index, name, survey, target }, i): ColumnPlan => {
-    const reading = readings[i]!
-    const forms = allForms(survey)
-    const type = target?.type ?? typeFor(reading, survey)
-    const rules = {
-      removesApostrophes: options.apostrophes === 'remove',
-      isAllQuoted,
-      isNotNull: target?.isNotNull === true && kindOf(type) === 'text',
-    }
-    const isWhole = target !== undefined && kindOf(type) === 'integer'
-    const fix = firstOf(forms, ['eitherPoint', 'eitherComma']) ? 'check --decimal' : 'correct it'
-    const remedy = isWhole
-      ? `it takes only whole numbers, so ${fix}, or ${howToRetype(target, 'REAL')}`
-      : `check ${reading === 'date' ? '--date-order' : '--decimal'}, or store it with --text`
-    const planned = (convert: Converter, how: unknown): ColumnPlan => {
-      return { index, name, type, conversion: `${reading} ${JSON.stringify(how)}`, convert, remedy }
-    }
-    if (reading === 'text') return planned(textConverter(rules), rules)
-    if (reading === 'exact') return planned(exactConverter(rules), rules)
-    if (reading === 'boolean')
-      return { ...planned(booleanConverter, null), remedy: 'it takes only true and false' }
-    if (reading === 'date') {
-      const order = dateOrderOf(name, forms, context)
-      return planned(dateConverter(order), order)
-    }
-    const mark = decimalMarkOf(name, forms, context)
-    return planned(numberConverter(forms, mark, isWhole), mark)
-  })
-  // With one column, an empty line is the only way to write NULL.
-  const isNullable = survey.mayBeExact && layout.names.length === 1
-  return { columns, keepsEmptyRows: traits.exactness !== undefined || isNullable }
-}
-
-function traitsOf(survey: Survey, options: CsvFormatOptions): FileTraits {
-  // Spreadsheets write neither blobs nor quotes that only tell text from other values.
-  const isMarked = ({ bare, quoted }: ColumnSurvey): boolean =>
-    bare.has('blob') || [...quoted.keys()].some((form) => form !== 'text' && form !== 'blank')
-  const isEvident = survey.mayBeExact && survey.columns.some(isMarked)
-  return {
-    exactness: options.exact ? 'given' : isEvident ? 'evident' : undefined,
-    hasBareNumbers: survey.columns.some(({ bare }) => firstOf(bare, NUMBER_FORMS)),
+  { skipColumns = [], text = [], types = {} }: CsvFormatOptions,
+): { fields: Field[]; questions: CsvQuestion[] } {
+  const labels = withSuffixes(names).map((name, index) => ({ name, index }))
+  const indexOf = (name: string, flag: string): number => {
+    const found = findColumn(labels, name)
+    if (found) return found.index
+    throw new QuorumliteError('INVALID_ARGUMENT', `${flag}: the file has no column ${shown(name)}`)
   }
-}
-
-function checkApostrophes(
-  { escaped, hasExactQuotes, mayBeExact }: Survey,
-  { exactness }: FileTraits,
-  { apostrophes }: CsvFormatOptions,
-  refuse: Refuse,
-): void {
-  if (!escaped || apostrophes || exactness === 'given' || (mayBeExact && hasExactQuotes)) return
-  throw refuse(
-    escaped.line,
-    `${shown(escaped.text)} has an apostrophe that may only protect it from a spreadsheet, as in the output of --mode csv: pass --apostrophes remove or --apostrophes keep`,
+  const skipped = new Set(skipColumns.map((name) => findColumn(labels, name)?.index))
+  const asText = new Set(text.map((name) => indexOf(name, '--text')))
+  const named = new Map(
+    Object.entries(types).map(([name, type]) => [indexOf(name, '--type'), parseType(type)!]),
   )
+  const fields: Field[] = []
+  const questions: CsvQuestion[] = []
+  for (const { name, index } of labels) {
+    const column = survey.columns[index]!
+    const isEmpty = column.numbers + column.dates + column.strayCount === 0
+    if ((names[index] === '' && isEmpty) || skipped.has(index)) continue
+    const target = findColumn(existing, name)
+    if (target?.isGenerated) continue
+    const isTaken = target && fields.some((field) => field.target === target)
+    if (existing.length > 0 && (!target || isTaken)) {
+      const problem = isTaken
+        ? `two fields are named ${shown(target.name)}`
+        : `the table has no column ${shown(name)}`
+      const known = existing.slice(0, 20).map((it) => shown(it.name))
+      const advice = `. Its columns are ${known.join(', ')}, and --columns with --header-line ${firstLine} renames the fields`
+      const skipping = answer({ skipColumns: [name] }, 'leave it out')
+      questions.push(ask(firstLine, questions.length > 0 ? problem : problem + advice, skipping))
+      continue
+    }
+    const type = named.get(index)
+    const declared = target && (!type || kindOf(target) !== 'any') ? target : (type ?? { type: '' })
+    if (type && familyOf(type) !== familyOf(declared) && familyOf(declared) !== 'other') {
+      const message = `--type: the table's column ${shown(name)} has the type ${typeName(declared)}`
+      throw new QuorumliteError('INVALID_ARGUMENT', message)
+    }
+    const isText = asText.has(index) || kindOf(type ?? declared) === 'text'
+    fields.push({
+      index,
+      name,
+      survey: column,
+      target,
+      declared,
+      isNamed: type !== undefined,
+      isText,
+    })
+  }
+  if (fields.length === 0) questions.push(ask(firstLine, 'the header names no column to fill'))
+  if (fields.length > COLUMNS_MAX)
+    questions.push(ask(firstLine, `a table cannot have more than ${COLUMNS_MAX} columns`))
+  return { fields, questions }
 }
 
-function matchFields(
-  { names, dialect }: Layout,
-  { columns }: Survey,
-  existing: readonly TableColumn[],
-  { skipColumns = [] }: CsvFormatOptions,
-  refuse: Refuse,
-): Field[] {
-  const skipped = skipColumns.map((name) => ({ name }))
-  const fields = new Map<string, Field>()
-  for (const [index, given] of names.entries()) {
-    const survey = columns[index]!
-    const isEmpty = [...allForms(survey).keys()].every((form) => NULL_FORMS.includes(form))
-    const label = given || `column${index + 1}`
-    if ((given === '' && isEmpty) || findColumn(skipped, label)) continue
-    const target = findColumn(existing, given)
-    if (existing.length > 0 && !target) {
-      const known = existing.slice(0, 20).map(({ name }) => shown(name))
-      throw refuse(
-        dialect.firstLine,
-        `the table has no column ${shown(label)}. Its columns are ${known.join(', ')}: pass --skip-column ${shown(label)}, or rename the fields with --columns and --header-line ${dialect.firstLine}`,
-      )
-    }
-    if (target?.isGenerated) continue
-    const name = target?.name ?? label
-    if (fields.has(foldName(name))) {
-      throw refuse(
-        dialect.firstLine,
-        `two fields are named ${shown(name)}: rename them with --columns and --header-line ${dialect.firstLine}`,
-      )
-    }
-    fields.set(foldName(name), { index, name, survey, target })
+/** Decides what the values of each field become. */
+export function planColumns(
+  fields: readonly Field[],
+  { dialect: { separator }, header }: Layout,
+  survey: Survey,
+  options: CsvFormatOptions,
+): { columns: ColumnPlan[]; questions: CsvQuestion[] } {
+  const nulls = new Set([options.null ?? []].flat())
+  const isAllQuoted = !options.exact && (header?.quoted?.[0] ?? !header) && !survey.hasBareField
+  const clean = fields.filter((it) => !it.isText && it.survey.strayCount === 0)
+  const isRuledOut = (format: 'point' | 'comma' | 'dmy' | 'mdy' | 'ymd'): boolean =>
+    clean.some((it) => it.survey.first.has(`not ${format}`))
+  const theOnly = <T extends Parameters<typeof isRuledOut>[0]>(
+    formats: readonly T[],
+  ): T | undefined => {
+    const left = formats.filter((it) => !isRuledOut(it))
+    return left.length === 1 ? left[0] : undefined
   }
-  if (fields.size === 0) throw refuse(dialect.firstLine, 'the header names no column to fill')
-  return [...fields.values()]
+  const likely = { decimal: theOnly(MARKS), dateOrder: theOnly(ORDERS) }
+  const context = { options, separator, likely, hasDecimalCommas: isRuledOut('point') }
+  const questions: CsvQuestion[] = []
+  const columns = fields.map((field): ColumnPlan => {
+    const { name, target, isNamed, isText, index } = field
+    const kind = kindOf(field.declared)
+    const isExact = options.exact && !isNamed && !field.declared.columnType
+    const reading: Reading =
+      isText || isExact
+        ? { as: 'text' }
+        : chooseReading({ ...context, name, survey: field.survey, kind, isNamed })
+    let { declared } = field
+    if (!target && !isNamed) {
+      const [only = 'TEXT', other] = [...(survey.exactTypes[index] ?? [])].filter(Boolean)
+      const type = reading.as !== 'text' ? reading.type : isText ? 'TEXT' : other ? '' : only
+      declared = type === 'decimal' ? parseType(type)! : { type: type.toUpperCase() }
+    }
+    const planned = (convert: Converter): ColumnPlan => ({ ...field, declared, convert })
+    if (reading.as === 'date') return planned(dateConverter(reading.order, declared, nulls))
+    if (reading.as === 'number')
+      return planned(numberConverter(reading.mark, declared, nulls, isNamed))
+    if (reading.question) {
+      questions.push(reading.question)
+      return planned((cell) => cell)
+    }
+    const removesApostrophes = options.apostrophes === 'remove'
+    const isNotNull = target?.isNotNull === true && kind === 'text'
+    const toText = textConverter({ nulls, removesApostrophes, isAllQuoted, isNotNull }, declared)
+    if (!isExact || (isText && !target))
+      return planned(kind === 'blob' && !isText ? blobConverter(toText) : toText)
+    return planned((cell, isQuoted) => {
+      const { type, value } = nulls.has(cell)
+        ? { type: '', value: undefined }
+        : exactValue(cell, isQuoted)
+      return (isText && type !== 'BLOB' ? undefined : value) ?? toText(cell, isQuoted)
+    })
+  })
+  return { columns, questions }
+}
+
+export function typeName({ type, columnType }: Declaration): string {
+  return columnType ? printColumnType(columnType) : type
+}
+
+function familyOf(declared: Declaration): string {
+  return kindOf(declared).replace(/integer|real|decimal/, 'number')
+}
+
+/** Names the fields that have no name, and numbers those whose name is taken: `a`, `a_2`. */
+function withSuffixes(names: readonly string[]): string[] {
+  const written = new Set(names.map(foldName))
+  const counts = new Map<string, number>()
+  return names.map((given, i) => {
+    const base = given || `column${i + 1}`
+    let count = counts.get(foldName(base)) ?? (given || !written.has(base) ? 0 : 1)
+    do count++
+    while (count > 1 && written.has(foldName(`${base}_${count}`)))
+    counts.set(foldName(base), count)
+    return count > 1 ? `${base}_${count}` : base
+  })
 }

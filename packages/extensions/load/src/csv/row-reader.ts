@@ -1,7 +1,15 @@
 import { ROW_BYTES_MAX } from '@quorumlite/wire'
-import Papa from 'papaparse'
 
 const QUOTE = 0x22
+/** The repetition is bounded, because each one takes space on the stack. */
+const QUOTED_TEXT = /[^"]*(?:""[^"]*){0,1000}/y
+const SPACE = 0x20
+const TAB = 0x09
+const CARRIAGE_RETURN = 0x0d
+/** The width of a spreadsheet, which may save all of its empty columns. */
+const FIELDS_MAX = 16_384
+/** A group of rows ends after this much text, which bounds its memory. */
+const GROUP_CHARS = 64 * 1024
 
 export interface CsvRow {
   readonly cells: string[]
@@ -18,109 +26,147 @@ export interface Dialect {
   readonly firstLine: number
   /** Whether spaces around fields only align them. */
   readonly isPadded: boolean
+  readonly hasQuotes: boolean
+}
+
+export interface SyntaxFailure {
+  readonly line: number
+  readonly problem: string
+  /** Whether a quote is at fault, and no earlier field was in quotes. */
+  readonly isFirstQuote: boolean
 }
 
 /**
- * Parses a CSV file piece by piece with Papa Parse. It adds what Papa Parse does not report: the
- * line of each row, and which fields were in quotes.
+ * Parses RFC 4180 piece by piece. Unlike the parsers on npm, it reports the line of each row and
+ * which fields were in quotes, and stops within a row that has too many fields.
  */
 export class RowReader {
   /** Set if the text after the returned rows is invalid. */
-  failure: { readonly line: number; readonly problem: string } | undefined
+  failure: SyntaxFailure | undefined
   readonly #dialect: Dialect
+  readonly #isRead: (index: number) => boolean
   #pending = ''
   /** An incomplete row is parsed again only when it has doubled, so that the work stays linear. */
   #parseAtLength = 0
   #line = 1
+  #hasQuotedField = false
+  /** In the text that is being parsed: the start of the next row, and the next separator. */
+  #offset = 0
+  #separatorAt = -1
 
-  constructor(dialect: Dialect) {
+  /** @param isRead false for a field whose quotes may stay doubled, which saves time */
+  constructor(dialect: Dialect, isRead: (index: number) => boolean = () => true) {
+    this.#isRead = isRead
     this.#dialect = dialect
   }
 
-  /** Returns the rows that are complete. */
-  push(text: string): CsvRow[] {
+  /** Yields the rows that are complete, in groups. */
+  *push(text: string): Generator<CsvRow[], void> {
     this.#pending += text
-    if (this.#pending.length < this.#parseAtLength) return []
-    const rows = this.#parse()
+    if (this.#pending.length < this.#parseAtLength) return
+    yield* this.#parse()
     this.#parseAtLength = Math.min(2 * this.#pending.length, ROW_BYTES_MAX + 1)
     if (this.#pending.length > ROW_BYTES_MAX)
       this.#fail(`the row is longer than ${ROW_BYTES_MAX} characters, or a quote is never closed`)
-    return rows
   }
 
-  end(): CsvRow[] {
+  *end(): Generator<CsvRow[], void> {
     const { newline } = this.#dialect
     if (this.#pending !== '' && !this.#pending.endsWith(newline)) this.#pending += newline
-    const rows = this.#parse()
-    if (this.#pending !== '') this.#fail('a quote is never closed, so the file may be incomplete')
-    return rows
+    yield* this.#parse()
+    if (this.#pending !== '')
+      this.#fail('a quote is never closed, so the file may be incomplete', true)
   }
 
-  #fail(problem: string): void {
-    this.failure ??= { line: this.#line, problem }
+  #fail(problem: string, isOfQuote = false): undefined {
+    this.failure ??= { line: this.#line, problem, isFirstQuote: isOfQuote && !this.#hasQuotedField }
   }
 
-  #parse(): CsvRow[] {
-    const { separator, newline, firstLine, isPadded } = this.#dialect
-    for (let at; this.#line < firstLine && (at = this.#pending.indexOf(newline)) >= 0; this.#line++)
-      this.#pending = this.#pending.slice(at + 1)
-    const end = this.#pending.lastIndexOf(newline) + 1
-    // The empty first row keeps Papa Parse from removing a field's leading U+FEFF.
-    const text = newline + this.#pending.slice(0, end)
-    let completed: string[][] = []
-    const { data, errors } = Papa.parse<string[]>(text, {
-      delimiter: separator,
-      newline,
-      complete: (results) => void (completed = results.data),
-    })
-    const invalidRow = errors.find(({ code }) => code === 'InvalidQuotes')?.row
-    const hasQuotes = text.includes('"')
-    const rows: CsvRow[] = []
-    let offset = hasQuotes ? 1 : text.length
-    // The last row is empty, or ends within quotes.
-    for (let i = 1; i < (invalidRow ?? data.length - 1); i++) {
-      const row: CsvRow = { cells: data[i]!, quoted: undefined, line: this.#line++ }
-      if (hasQuotes) offset = this.#findQuotes(row, text, offset)
-      const { cells, quoted } = row
-      const last = cells.length - 1
-      while (!quoted?.[last] && cells[last]!.endsWith('\r')) cells[last] = cells[last]!.slice(0, -1)
+  *#parse(): Generator<CsvRow[], void> {
+    const { newline, firstLine, isPadded } = this.#dialect
+    const text = this.#pending
+    this.#offset = 0
+    this.#separatorAt = -1
+    for (let at; this.#line < firstLine && (at = text.indexOf(newline, this.#offset)) >= 0;) {
+      this.#offset = at + 1
+      this.#line++
+    }
+    let rows: CsvRow[] = []
+    for (let row, start = this.#offset; !this.failure && (row = this.#readRow(text));) {
       if (isPadded) removePadding(row)
       rows.push(row)
+      if (this.#offset - start < GROUP_CHARS) continue
+      yield rows
+      rows = []
+      start = this.#offset
     }
-    // Papa Parse's objects last until a full garbage collection, and would keep all rows until then.
-    data.length = completed.length = 0
-    if (invalidRow !== undefined)
-      this.#fail('a quoted field is followed by more text. Write a quote within quotes as ""')
-    this.#pending = this.#pending.slice(offset - 1)
-    return rows
+    this.#pending = text.slice(this.#offset)
+    yield rows
   }
 
-  /** Follows the fields of a row through the text. Returns the offset of the next row. */
-  #findQuotes(row: CsvRow, text: string, start: number): number {
-    const { separator, newline } = this.#dialect
-    const newlineCode = newline.charCodeAt(0)
+  /** Returns undefined if the row is incomplete or invalid. */
+  #readRow(text: string): CsvRow | undefined {
+    const { separator, newline, hasQuotes } = this.#dialect
+    const row: CsvRow = { cells: [], quoted: undefined, line: this.#line }
     const { cells } = row
-    let offset = start
-    for (let i = 0; i < cells.length; i++) {
-      const cell = cells[i]!
-      const ending = i < cells.length - 1 ? separator : newline
-      if (text[offset] === '"') {
-        ;(row.quoted ??= [])[i] = true
-        // A quote within the field is doubled in the text.
-        let end = offset + 2 + cell.length
-        for (let at = offset + 1; at < end - 1; at++) {
-          const code = text.charCodeAt(at)
-          if (code === newlineCode) this.#line++
-          if (code !== QUOTE) continue
-          at++
-          end++
+    let at = this.#offset
+    let lineEnd = text.indexOf(newline, at)
+    let lines = 1
+    if (lineEnd < 0) return undefined
+    for (;;) {
+      if (cells.length === FIELDS_MAX) return this.#fail(`the row has over ${FIELDS_MAX} fields`)
+      if (!hasQuotes || text.charCodeAt(at) !== QUOTE) {
+        if (this.#separatorAt < at) this.#separatorAt = text.indexOf(separator, at)
+        if (this.#separatorAt < 0) this.#separatorAt = text.length
+        if (this.#separatorAt < lineEnd) {
+          cells.push(text.slice(at, this.#separatorAt))
+          at = this.#separatorAt + separator.length
+          continue
         }
-        offset = text.indexOf(ending, end)
-      } else offset += cell.length
-      offset += ending.length
+        let end = lineEnd
+        while (end > at && text.charCodeAt(end - 1) === CARRIAGE_RETURN) end--
+        cells.push(text.slice(at, end))
+        break
+      }
+      let end = at + 1
+      do {
+        QUOTED_TEXT.lastIndex = end
+        QUOTED_TEXT.test(text)
+        end = QUOTED_TEXT.lastIndex
+      } while (text.charCodeAt(end + 1) === QUOTE)
+      for (; lineEnd >= 0 && lineEnd < end; lines++) lineEnd = text.indexOf(newline, lineEnd + 1)
+      if (lineEnd < 0) return undefined
+      const cell = text.slice(at + 1, end)
+      ;(row.quoted ??= [])[cells.length] = true
+      cells.push(cell.includes('"') && this.#isRead(cells.length) ? undouble(cell) : cell)
+      for (at = end + 1; at < lineEnd && !text.startsWith(separator, at); at++) {
+        const code = text.charCodeAt(at)
+        if (code !== SPACE && code !== TAB && code !== CARRIAGE_RETURN)
+          return this.#fail(
+            'a quoted field is followed by more text. Write a quote in it as ""',
+            true,
+          )
+      }
+      if (at === lineEnd) break
+      at += separator.length
     }
-    return offset
+    this.#hasQuotedField ||= row.quoted !== undefined
+    this.#offset = lineEnd + 1
+    this.#line += lines
+    return row
   }
+}
+
+/** `replaceAll` returns a string of many pieces, which is slow to build and to encode. */
+function undouble(cell: string): string {
+  if (cell.length > 1024) return cell.replaceAll('""', '"')
+  const codes: number[] = []
+  for (let i = 0; i < cell.length; i++) {
+    const code = cell.charCodeAt(i)
+    codes.push(code)
+    if (code === QUOTE) i++
+  }
+  return String.fromCharCode(...codes)
 }
 
 function removePadding(row: CsvRow): void {

@@ -1,160 +1,136 @@
 import { isQuotedWhenExact, removeApostrophes } from '@quorumlite/wire'
-import { type CellForm, cellForm } from './cell-form.ts'
-import { DecimalSpellings } from './dotted-codes.ts'
+import { ColumnSurvey, type Example, toExample } from './column-survey.ts'
+import { exactValue, isBlob } from './converters.ts'
 import type { Layout } from './find-layout.ts'
-import { CURRENCY, startsWithWord } from './number-text.ts'
-import { type CsvFormatOptions, type Refuse, shown } from './options.ts'
+import type { CsvFormatOptions } from './options.ts'
+import { LISTED_MAX } from './questions.ts'
 import { type CsvRow, isEmptyRow } from './row-reader.ts'
 
-export interface Example {
-  readonly line: number
-  readonly text: string
+/** Counts rows, and remembers the first ones. */
+export class Lines {
+  count = 0
+  readonly listed: number[] = []
+  /** The number of fields in the first row. */
+  width = 0
+
+  get isComplete(): boolean {
+    return this.count === this.listed.length
+  }
+
+  add({ line, cells }: CsvRow): void {
+    if (this.count++ < LISTED_MAX) this.listed.push(line)
+    this.width ||= cells.length
+  }
 }
-
-/** The first field of each form. */
-export type Forms = Map<CellForm, Example>
-
-export interface ColumnSurvey {
-  readonly bare: Forms
-  /** Fields that contain the separator, so that their quotes say nothing about their type. */
-  readonly enclosed: Forms
-  readonly quoted: Forms
-  readonly currencies: Set<string>
-  readonly decimals: DecimalSpellings
-  /** A line in which the field is ordinary text, or 0. It is the first only if it is the only one. */
-  lastTextLine: number
-  /** Whether several fields are ordinary text. */
-  isProse: boolean
-}
-
-/** The forms that `CsvWriter` leaves without quotes in its exact format. */
-const EXACT_FORMS: ReadonlySet<CellForm> = new Set([
-  'integer',
-  'negative',
-  'big',
-  'real',
-  'eitherPoint',
-  'blob',
-  'empty',
-  'text',
-])
-/** A substring keeps its whole chunk in memory, so an example is a short copy. */
-const EXAMPLE_CHARS = 64
 
 /** Collects, in constant memory, what the rows of a file look like. */
 export class Survey {
   readonly columns: readonly ColumnSurvey[]
+  /** With the `exact` option, the storage classes of each column. */
+  readonly exactTypes: readonly Set<string>[]
+  rows = 0
   emptyRows = 0
-  firstRow: CsvRow | undefined
-  lastRow: CsvRow | undefined
+  /** Rows with fewer fields than the header. A note has at most one value. */
+  readonly short: Lines = new Lines()
+  readonly notes: Lines = new Lines()
+  readonly long: Lines = new Lines()
+  readonly repeatedHeaders: Lines = new Lines()
+  fieldsMax = 0
+  lastFullLine = 0
+  /** The first and the last row that have a number or a date, and the rows around them. */
+  firstValueRow: CsvRow | undefined
+  lastValueRow: CsvRow | undefined
+  readonly head: Lines = new Lines()
+  tail: Lines = new Lines()
   /** The first field with an apostrophe that may only protect it from a spreadsheet. */
   escaped: Example | undefined
-  /** Whether a field has quotes that only the exact format of `CsvWriter` would add. */
-  hasExactQuotes = false
+  /** The first field in quotes that would be whole rows if the file had no quoting. */
+  swallowing: Example | undefined
+  /** The first field that is a mark of `CsvWriter`'s exact format, unless another one rules it out. */
+  exactMark: Example | undefined
+  hasBareField = false
   readonly #layout: Layout
   readonly #options: CsvFormatOptions
-  readonly #refuse: Refuse
+  readonly #kept: ReadonlySet<number>
+  /** The header may end with fields that have no name. */
+  readonly #namedWidth: number
   #mayBeExact: boolean
 
-  constructor(layout: Layout, options: CsvFormatOptions, refuse: Refuse) {
+  constructor(layout: Layout, options: CsvFormatOptions) {
     this.#layout = layout
     this.#options = options
-    this.#refuse = refuse
-    this.#mayBeExact = layout.hasExactHeader
-    this.columns = layout.names.map(() => ({
-      bare: new Map(),
-      enclosed: new Map(),
-      quoted: new Map(),
-      currencies: new Set(),
-      decimals: new DecimalSpellings(layout.names.length),
-      lastTextLine: 0,
-      isProse: false,
-    }))
+    this.#kept = new Set(options.keepLines)
+    this.#namedWidth = layout.names.findLastIndex(Boolean) + 1
+    this.#mayBeExact = layout.hasExactHeader && options.exact === undefined && !options.apostrophes
+    const nulls = new Set([options.null ?? []].flat())
+    this.columns = layout.names.map(() => new ColumnSurvey(nulls))
+    this.exactTypes = options.exact ? layout.names.map(() => new Set()) : []
   }
 
-  /** Whether `CsvWriter` could have written every row in its exact format. */
-  get mayBeExact(): boolean {
-    return this.#mayBeExact && this.#options.apostrophes !== 'remove'
-  }
-
-  /** @throws QuorumliteError INVALID_ARGUMENT if the row does not fit the header */
   add(row: CsvRow): void {
-    const { columns } = this
     const { cells, quoted, line } = row
-    if (isEmptyRow(row)) {
+    const { columns } = this
+    if (!this.#options.exact && isEmptyRow(row)) {
       this.emptyRows++
-      this.#mayBeExact &&= cells.length === columns.length && cells.join('') === ''
       return
     }
-    this.firstRow ??= row
-    this.lastRow = row
-    if (cells.length !== columns.length) this.#checkLength(row)
-    if (cells[0] === this.#layout.header?.cells[0]) this.#refuseRepeatedHeader(row)
-    const { separator } = this.#layout.dialect
-    for (let i = 0; i < columns.length; i++) {
+    this.rows++
+    if (quoted && this.#layout.dialect.separator === '\t' && !this.#options.quotes)
+      this.#checkSwallowing(row)
+    if (this.#mayBeExact) this.#checkExact(row)
+    if (!this.#hasShapeOfData(row)) return
+    let hasValue = false
+    for (let i = 0; i < columns.length && i < cells.length; i++) {
       const column = columns[i]!
-      const text = cells[i] ?? ''
+      const cell = cells[i]!
       const isQuoted = quoted?.[i] === true
-      // Further words change nothing about a column that is known to have text.
-      if (column.isProse && !this.#mayBeExact && startsWithWord(text) && !text.includes("'")) {
-        const forms = isQuoted ? column.quoted : column.bare
-        if (forms.has('text') || (isQuoted && column.enclosed.has('text'))) continue
-      }
-      let form = !isQuoted && text === this.#options.null ? 'empty' : cellForm(text)
-      if (form === 'text' && text.includes("'")) this.#checkApostrophes(text, isQuoted, line)
-      if (this.#mayBeExact)
-        this.#mayBeExact = isQuoted ? isQuotedWhenExact(text) : EXACT_FORMS.has(form)
-      if (this.#mayBeExact && isQuoted) this.hasExactQuotes ||= /^[^",;\sx]+$/.test(text)
-      if (isQuoted && form === 'blob') form = 'text'
-      const { bare, enclosed, currencies } = column
-      const forms = !isQuoted ? bare : text.includes(separator) ? enclosed : column.quoted
-      if (!forms.has(form)) forms.set(form, toExample(text, line))
-      if (form === 'real' || form === 'eitherPoint') column.decimals.add(text, line)
-      if (form === 'text') {
-        column.isProse = column.lastTextLine > 0
-        column.lastTextLine = line
-      }
-      if (form === 'integer' || form === 'text' || form === 'real' || form === 'iso') continue
-      const currency = CURRENCY.exec(text)?.[0]
-      if (currency) currencies.add(currency)
+      if (!column.isText && column.add(cell, isQuoted, line)) hasValue = true
+      if (!isQuoted) this.hasBareField = true
+      if (this.#options.exact) this.exactTypes[i]!.add(exactValue(cell, isQuoted).type)
+      else if (!this.escaped && cell.includes("'") && removeApostrophes(cell) !== cell)
+        this.escaped = toExample(cell, line)
     }
+    if (hasValue) {
+      this.firstValueRow ??= row
+      this.lastValueRow = row
+      if (this.tail.count > 0) this.tail = new Lines()
+    } else (this.firstValueRow ? this.tail : this.head).add(row)
   }
 
-  #checkApostrophes(text: string, isQuoted: boolean, line: number): void {
-    if (removeApostrophes(text) === text) return
-    this.escaped ??= toExample(text, line)
-    this.#mayBeExact &&= isQuoted
+  #hasShapeOfData(row: CsvRow): boolean {
+    const { cells, line } = row
+    const { names, header } = this.#layout
+    const { shortRows, exact } = this.#options
+    let problem: Lines | undefined
+    if (cells.length > names.length) {
+      const width = cells.findLastIndex((cell) => cell.trim() !== '') + 1
+      this.fieldsMax = Math.max(this.fieldsMax, width)
+      if (width > names.length) problem = this.long
+    } else if (cells.length < this.#namedWidth && !shortRows)
+      problem = cells.slice(1).every((cell) => cell.trim() === '') ? this.notes : this.short
+    if (cells[0] === header?.cells[0] && names.length > 1 && !exact && !this.#kept.has(line))
+      if (header!.cells.every((name, i) => name === cells[i])) problem = this.repeatedHeaders
+    if (problem) problem.add(row)
+    else this.lastFullLine = line
+    return !problem
   }
 
-  #checkLength({ cells, line }: CsvRow): void {
-    const { names } = this.#layout
-    this.#mayBeExact = false
-    const problem = `expected ${names.length} fields, but found ${cells.length}`
-    if (cells.slice(names.length).some((cell) => cell.trim() !== '')) {
-      const { separator } = this.#layout.dialect
-      throw this.#refuse(
-        line,
-        `${problem}: put quotes around values that contain ${shown(separator)}, or check --separator and --header-line`,
-      )
-    }
-    if (this.#options.shortRows || names.slice(cells.length).every((name) => name === '')) return
-    throw this.#refuse(
-      line,
-      `${problem}: pass --skip-line ${line} if it is not a row, or --short-rows if the other fields are empty`,
+  #checkSwallowing({ cells, line }: CsvRow): void {
+    const cell = cells.find((it) => it.includes('\t') && /[\r\n]/.test(it))
+    if (cell) this.swallowing ??= toExample(cell, line)
+  }
+
+  /** Spreadsheets write neither blobs nor quotes that only tell text from other values. */
+  #checkExact({ cells, quoted, line }: CsvRow): void {
+    const mark = cells.find((cell, i) => (quoted?.[i] ? /^[^",;\s]+$/.test(cell) : isBlob(cell)))
+    if (mark) this.exactMark ??= toExample(mark, line)
+    // The full check is slow, so it waits for a mark once the first rows have passed it.
+    if (!this.exactMark && this.rows > LISTED_MAX) return
+    this.#mayBeExact = cells.every((cell, i) =>
+      quoted?.[i]
+        ? isQuotedWhenExact(cell)
+        : exactValue(cell, false).type !== 'TEXT' || !isQuotedWhenExact(cell),
     )
+    if (!this.#mayBeExact) this.exactMark = undefined
   }
-
-  #refuseRepeatedHeader({ cells, line }: CsvRow): void {
-    const names = this.#layout.header!.cells
-    if (this.#options.exact || names.length < 2 || names.some((name, i) => name !== cells[i]))
-      return
-    throw this.#refuse(
-      line,
-      `the header is repeated: pass --skip-line ${line}, or --exact to keep it`,
-    )
-  }
-}
-
-function toExample(text: string, line: number): Example {
-  return { line, text: Buffer.from(text.slice(0, EXAMPLE_CHARS)).toString() }
 }

@@ -1,10 +1,22 @@
 import type { Database, OperationOptions } from '@quorumlite/client'
-import { foldName, quoteName, TABLE_COLUMNS_SQL } from '@quorumlite/wire'
+import {
+  type ColumnType,
+  foldName,
+  parseColumnType,
+  quoteName,
+  readColumnTypes,
+  TABLE_COLUMNS_SQL,
+} from '@quorumlite/wire'
 
-export interface TableColumn {
+/** SQLite's declared type, and the decimal or time type that refines it. */
+export interface Declaration {
+  readonly type: string
+  readonly columnType?: ColumnType | undefined
+}
+
+export interface TableColumn extends Declaration {
   readonly table: string
   readonly name: string
-  readonly type: string
   readonly isNotNull: boolean
   readonly isGenerated: boolean
 }
@@ -15,18 +27,25 @@ export async function readColumns(
   table: string,
   options?: OperationOptions,
 ): Promise<TableColumn[]> {
-  const rows = await db.query<{ name: string; type: string; required: number; hidden: number }>(
-    TABLE_COLUMNS_SQL,
-    [table],
-    options,
-  )
+  type Row = { name: string; type: string; required: number; hidden: number; sql: string | null }
+  const rows = await db.query<Row>(TABLE_COLUMNS_SQL, [table], options)
+  const types = readColumnTypes(rows[0]?.sql ?? '')
   return Array.from(rows, ({ name, type, required, hidden }) => ({
     table,
     name,
     type,
+    columnType: types.get(name),
     isNotNull: Boolean(required),
     isGenerated: Boolean(hidden),
   }))
+}
+
+/** Reads a type of the `types` option. A decimal gets the most compact storage that is exact. */
+export function parseType(name: string): Declaration | undefined {
+  if (/^(?:text|integer|real|datetime|blob)$/i.test(name)) return { type: name.toUpperCase() }
+  return ['INTEGER', 'REAL', 'TEXT']
+    .map((type) => ({ type, columnType: parseColumnType(name, type) }))
+    .find(({ columnType }) => columnType)
 }
 
 /** The advice for a value that needs another type of column. */
@@ -54,16 +73,31 @@ function toKey(name: string): string {
     .replaceAll(/[\s\p{Cf}_.-]/gu, '')
 }
 
-/** `numeric` is a type such as UUID, for which SQLite converts text that looks like a number. */
-export type ColumnKind = 'integer' | 'real' | 'decimal' | 'date' | 'text' | 'numeric' | 'any'
+/**
+ * A `decimal` column keeps every digit, and a `number` column those of an INTEGER or a REAL. `other`
+ * is a type such as UUID, for which SQLite converts text that looks like a number.
+ */
+export type ColumnKind =
+  | 'integer'
+  | 'real'
+  | 'number'
+  | 'decimal'
+  | 'date'
+  | 'text'
+  | 'blob'
+  | 'other'
+  | 'any'
 
 /** Refines https://sqlite.org/datatype3.html#determination_of_column_affinity */
-export function kindOf(type: string): ColumnKind {
+export function kindOf({ type, columnType }: Declaration): ColumnKind {
+  if (columnType && columnType.kind !== 'boolean')
+    return columnType.kind === 'decimal' || columnType.kind === 'money' ? 'decimal' : 'date'
   if (/^(?:tiny|small|medium|big|unsigned big )?int(?!erval)|^bool/i.test(type)) return 'integer'
-  if (/int/i.test(type)) return 'numeric'
+  if (/int/i.test(type)) return 'other'
   if (/char|clob|text/i.test(type)) return 'text'
-  if (/blob|^(?:any)?$/i.test(type)) return 'any'
+  if (/blob/i.test(type)) return 'blob'
+  if (/^(?:any)?$/i.test(type)) return 'any'
   if (/real|floa|doub/i.test(type)) return 'real'
   if (/^date|^timestamp/i.test(type)) return 'date'
-  return /^(?:num|dec|money)/i.test(type) ? 'decimal' : 'numeric'
+  return /^(?:num|dec|money)/i.test(type) ? 'number' : 'other'
 }

@@ -7,6 +7,19 @@ export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 /** The length of the longest byte order mark. */
 const MARK_BYTES = 3
 
+export class InvalidText extends QuorumliteError {
+  readonly line: number
+  readonly encoding: string
+
+  constructor(name: string, line: number, encoding: string, cause: unknown) {
+    const message = `line ${line} of ${name} is not valid ${encoding.toUpperCase()}: specify its encoding, for example with --encoding windows-1252`
+    const hint = 'Or convert the file first, for example with: iconv -f WINDOWS-1252 -t UTF-8'
+    super('INVALID_ARGUMENT', message, { cause, hint })
+    this.line = line
+    this.encoding = encoding.toUpperCase()
+  }
+}
+
 /**
  * Decodes a text file as the WHATWG Encoding Standard does: a byte order mark takes precedence over
  * `encoding`. Node's own TextDecoder deviates from it for Shift JIS, Big5 and EUC-KR.
@@ -40,9 +53,7 @@ export async function* decodeText(
     } catch (cause) {
       const before = marked.slice(0, marked.indexOf('\ufffd'))
       yield before
-      const message = `line ${line + countLineFeeds(before)} of ${name} is not valid ${strict.encoding.toUpperCase()}: specify its encoding, for example with --encoding windows-1252`
-      const hint = 'Or convert the file first, for example with: iconv -f WINDOWS-1252 -t UTF-8'
-      throw new QuorumliteError('INVALID_ARGUMENT', message, { cause, hint })
+      throw new InvalidText(name, line + countLineFeeds(before), strict.encoding, cause)
     }
     line += countLineFeeds(text)
     yield text

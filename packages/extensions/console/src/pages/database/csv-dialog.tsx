@@ -1,10 +1,12 @@
 import { useState } from 'preact/hooks'
-import { loadCsv } from '../../api/file-transfer.ts'
+import { type CsvOptions, loadCsv } from '../../api/file-transfer.ts'
 import type { Gateway } from '../../api/gateway.ts'
-import { GatewayError } from '../../api/gateway-error.ts'
-import { Field } from '../../ui/controls.tsx'
-import { Dialog, type Fields, toast } from '../../ui/dialogs.tsx'
+import { Button, Field } from '../../ui/controls.tsx'
+import { Dialog, toast } from '../../ui/dialogs.tsx'
 import { plural } from '../../ui/format.ts'
+import { Loaded } from '../../ui/states.tsx'
+import { useResource } from '../../ui/use-resource.ts'
+import { CsvPreview } from './csv-preview.tsx'
 
 interface CsvDialogProps {
   readonly gateway: Gateway
@@ -13,105 +15,131 @@ interface CsvDialogProps {
   readonly onLoaded: (table: string) => void
 }
 
-/** The query parameter, its label, and its choices, if it has any. */
-type CsvOption = readonly [string, string, Readonly<Record<string, string>>?]
+/** Each preview uploads the file, so it waits for a pause in typing. */
+const PREVIEW_DELAY_MS = 250
 
-const OPTIONS: readonly CsvOption[] = [
-  ['encoding', 'Encoding'],
+const ENCODINGS = {
+  'windows-1252': 'Western (ANSI)',
+  'windows-1250': 'Central European',
+  'iso-8859-2': 'Central European (ISO)',
+  'windows-1251': 'Cyrillic',
+  'windows-1253': 'Greek',
+  'windows-1254': 'Turkish',
+  'windows-1255': 'Hebrew',
+  'windows-1256': 'Arabic',
+  'windows-1257': 'Baltic',
+  'windows-1258': 'Vietnamese',
+  'windows-874': 'Thai',
+  macintosh: 'Mac Roman',
+  shift_jis: 'Japanese',
+  'euc-kr': 'Korean',
+  gb18030: 'Simplified Chinese',
+  big5: 'Traditional Chinese',
+  'utf-16le': 'UTF-16LE',
+  'utf-16be': 'UTF-16BE',
+}
+
+/** The query parameter, its label, and its choices, if it has any. */
+const OPTIONS: readonly (readonly [string, string, Readonly<Record<string, string>>?])[] = [
+  ['encoding', 'Encoding', ENCODINGS],
   ['separator', 'Separator'],
+  ['quotes', 'Quotes', { double: 'Double', none: 'None' }],
   ['decimal', 'Decimal', { point: 'Point: 1,234.5', comma: 'Comma: 1.234,5' }],
   ['dateOrder', 'Date order', { dmy: 'Day first', mdy: 'Month first', ymd: 'Year first' }],
   ['headerLine', 'Header line'],
   ['columns', 'Columns'],
   ['skipLines', 'Skip lines'],
-  ['skipColumns', 'Skip columns'],
-  ['text', 'Text columns'],
   ['null', 'Null'],
   ['apostrophes', 'Apostrophes', { remove: 'Remove', keep: 'Keep' }],
   ['shortRows', 'Short rows', { true: 'Accept' }],
-  ['exact', 'Exact', { true: 'Yes' }],
+  ['exact', 'Exact', { true: 'Yes', false: 'No' }],
 ]
 
 export function CsvDialog({ gateway, database, tables, onLoaded }: CsvDialogProps) {
   const [file, setFile] = useState<File>()
   const [typed, setTyped] = useState<string>()
-  const [showsOptions, setShowsOptions] = useState(false)
-  const table = typed ?? file?.name.replace(/\.\w+$/, '') ?? ''
-  const exists = tables.some((name) => name.toLowerCase() === table.toLowerCase())
-  const submit = async (field: Fields, onProgress: (share: number) => void): Promise<void> => {
-    const given = OPTIONS.map(([name]) => [name, field(name)]).filter(([, value]) => value !== '')
-    const options = { ...(Object.fromEntries(given) as Record<string, string>), table }
-    try {
-      const { rows } = await loadCsv(gateway, { database, file: file!, options }, onProgress)
-      toast(`Inserted ${plural(rows, 'row')} into ${table}`)
-      onLoaded(table)
-    } catch (error) {
-      if (!(error instanceof GatewayError) || error.code !== 'INVALID_ARGUMENT') throw error
-      setShowsOptions(true)
-      throw new Error(withLabels(error.message), { cause: error })
-    }
+  const [options, setOptions] = useState<CsvOptions>({})
+  const name = typed ?? file?.name.replace(/\.\w+$/, '') ?? ''
+  const table = name.trim()
+  const preview = useResource(
+    async (signal) => {
+      await new Promise((resolve) => setTimeout(resolve, PREVIEW_DELAY_MS))
+      if (!file || !table || signal.aborted) return undefined
+      const upload = { database, file, options: { ...options, table } }
+      return loadCsv(gateway, upload, () => undefined, signal)
+    },
+    [file, table, options],
+  )
+  const submit = async (_: unknown, onProgress: (share: number) => void): Promise<void> => {
+    // The table may have been created since the preview, even by an earlier click.
+    const all = { ...options, table, mustCreate: preview.data!.created }
+    const { rows } = await loadCsv(gateway, { database, file: file!, options: all }, onProgress)
+    toast(`Inserted ${plural(rows, 'row')} into ${table}`)
+    onLoaded(table)
   }
+  const isReady = preview.data?.questions?.length === 0
   return (
-    <Dialog title="Import a CSV file" action="Import" onSubmit={submit}>
+    <Dialog title="Import a CSV file" action="Import" wide isWaiting={!isReady} onSubmit={submit}>
       <Field label="File">
-        <input type="file" required onChange={(event) => setFile(event.currentTarget.files?.[0])} />
+        <input
+          type="file"
+          required
+          onChange={(event) => {
+            setFile(event.currentTarget.files?.[0])
+            setOptions({})
+          }}
+        />
       </Field>
-      <Field
-        label="Table"
-        help={
-          exists
-            ? 'The rows will be appended. Columns are matched by name.'
-            : 'The table will be created. To append rows, choose an existing table.'
-        }
-      >
+      <Field label="Table" help="Name a new table, or an existing one to append to.">
         <input
           required
           autocomplete="off"
           list="csv-tables"
-          value={table}
+          value={name}
           onInput={(event) => setTyped(event.currentTarget.value)}
         />
       </Field>
       <datalist id="csv-tables">
-        {tables.map((name) => (
-          <option value={name} />
+        {tables.map((known) => (
+          <option value={known} />
         ))}
       </datalist>
-      <details open={showsOptions} onToggle={(event) => setShowsOptions(event.currentTarget.open)}>
+      {file && table && (
+        <Loaded from={preview}>
+          {(result) => <CsvPreview result={result!} options={options} onChange={setOptions} />}
+        </Loaded>
+      )}
+      <details>
         <summary>Options</summary>
         <div class="field-grid">
-          {OPTIONS.map(([name, label, choices]) => (
-            <Field label={label}>
-              {choices ? (
-                <select name={name}>
-                  <option value="">Automatic</option>
-                  {Object.entries(choices).map(([value, text]) => (
-                    <option value={value}>{text}</option>
-                  ))}
-                </select>
-              ) : (
-                <input name={name} autocomplete="off" spellcheck={false} />
-              )}
-            </Field>
-          ))}
+          {OPTIONS.map(([option, label, choices]) => {
+            const given = options[option] ?? ''
+            const isList = option === 'null' && Array.isArray(given)
+            const value = isList ? JSON.stringify(given) : [given as string].join()
+            const set = ({ currentTarget }: { currentTarget: { value: string } }): void =>
+              setOptions({ ...options, [option]: currentTarget.value || undefined })
+            return (
+              <Field label={label}>
+                {choices ? (
+                  <select value={value} onChange={set}>
+                    <option value="">Automatic</option>
+                    {Object.entries(choices).map(([choice, text]) => (
+                      <option value={choice}>{text}</option>
+                    ))}
+                  </select>
+                ) : (
+                  <input value={value} onInput={set} autocomplete="off" spellcheck={false} />
+                )}
+              </Field>
+            )
+          })}
         </div>
       </details>
+      {Object.keys(options).length > 0 && (
+        <div>
+          <Button onClick={() => setOptions({})}>Reset answers and options</Button>
+        </div>
+      )}
     </Dialog>
-  )
-}
-
-/** The gateway's errors name the flags of the command, which are fields here. */
-function withLabels(message: string): string {
-  return message.replaceAll(
-    /(?:(pass) )?--([a-z-]+)(?: ([a-z]+))?/g,
-    (all, pass, flag: string, word) => {
-      const name = flag.replace(/-(\w)/, (_, letter: string) => letter.toUpperCase())
-      const [, label, choices] =
-        OPTIONS.find(([known]) => known === name || known === `${name}s`) ?? []
-      if (!label) return all
-      const value = choices?.[word as string]
-      const rest = value ? ` to “${value}”` : word ? ` ${word}` : ''
-      return `${pass ? 'set ' : ''}“${label}”${rest}`
-    },
   )
 }
