@@ -1,6 +1,7 @@
 // Parses the command line.
 
 import { parseArgs } from 'node:util'
+import { SYSTEM_NAMES, type SystemName } from './online/system-names.ts'
 import { CIRCUMSTANCES_HELP, parseCircumstance, type Circumstance } from './peers/circumstances.ts'
 import type { Suite } from './suite.ts'
 
@@ -29,6 +30,10 @@ export interface Arguments {
   readonly circumstances: readonly Circumstance[]
   /** For `peers`: the names of the systems that are left out. */
   readonly without: readonly string[]
+  /** For `online`: the systems to measure, if not the usual ones. */
+  readonly systems: readonly SystemName[] | undefined
+  /** For `online`: the directory that keeps the generated data between runs. */
+  readonly keep: string | undefined
 }
 
 const DEFAULTS = { seconds: 10, warmUpSeconds: 10 }
@@ -53,7 +58,7 @@ ${list}
   --warm-up S   warm-up time before each measurement (default: 10; for overload: 8; for peers: 3; for run: 5; for vectors: 1)
   --repeats R   number of runs per measurement (default: 3)
   --scale F     multiply the size of the data, and the number of failovers, by F (default: 1); peers uses --warehouses instead
-  --base DIR    baseline checkout for peers, footprint and restart. Run 'npm ci && npm run build' in it first
+  --base DIR    baseline checkout for peers, online, footprint and restart. Run 'npm ci && npm run build' in it first
   --round-trip MS  simulate this round-trip time; 1 is typical between availability zones. Requires Linux, root, cc and iproute2
   --only TEXT   run only measurements whose name contains TEXT, such as 'callers=64 '; use 'A|B' to match either
   --json FILE   also write the results, machine details and versions to FILE
@@ -67,6 +72,12 @@ Options for the peers suite:
   --with A,B      add a cluster for each listed condition, and compare it with a default cluster:
 
 ${CIRCUMSTANCES_HELP}
+
+Options for the online suite:
+
+  --systems A,B   any of ${SYSTEM_NAMES.join(', ')}
+                  (default: quorumlite,PostgreSQL; with --base also quorumlite-idle,base-idle)
+  --keep DIR      keep the generated data in DIR, and use it again in later runs
 
 Exit codes: 0 for success, 1 if a measurement failed, 2 for invalid arguments.`
 }
@@ -96,6 +107,10 @@ export function parseArguments(
   for (const option of ['warehouses', 'with', 'without'] as const)
     if (option in values && name !== 'peers')
       throw new UsageError(`--${option} requires the peers suite`)
+  for (const option of ['systems', 'keep'] as const)
+    if (option in values && name !== 'online')
+      throw new UsageError(`--${option} requires the online suite`)
+  if (values.keep === '') throw new UsageError('--keep requires a directory')
   const { seconds, warmUpSeconds } = suite.defaults ?? DEFAULTS
   return {
     suite,
@@ -115,6 +130,8 @@ export function parseArguments(
     warehouses: whole('--warehouses', values.warehouses ?? '4', WAREHOUSES_MAX),
     circumstances: itemsOf(values.with).map(circumstanceOf),
     without: itemsOf(values.without).map(peerOf),
+    systems: values.systems && itemsOf(values.systems).map((it) => systemOf(it, values.base)),
+    keep: values.keep,
   }
 }
 
@@ -135,6 +152,14 @@ function peerOf(text: string): string {
   throw new UsageError(`--without accepts ${PEERS.join(' and ')}, not '${text}'`)
 }
 
+function systemOf(text: string, base: string | undefined): SystemName {
+  const system = SYSTEM_NAMES.find((name) => name.toLowerCase() === text.toLowerCase())
+  if (!system) throw new UsageError(`--systems accepts ${SYSTEM_NAMES.join(', ')}, not '${text}'`)
+  if (system.startsWith('base') && base === undefined)
+    throw new UsageError(`--systems ${system} requires --base`)
+  return system
+}
+
 interface Values {
   readonly seconds?: string | undefined
   readonly 'warm-up'?: string | undefined
@@ -148,6 +173,8 @@ interface Values {
   readonly warehouses?: string | undefined
   readonly with?: string[] | undefined
   readonly without?: string[] | undefined
+  readonly systems?: string[] | undefined
+  readonly keep?: string | undefined
   readonly help?: boolean | undefined
 }
 
@@ -169,6 +196,8 @@ function parse(args: readonly string[]): { values: Values; positionals: string[]
         warehouses: { type: 'string' },
         with: { type: 'string', multiple: true },
         without: { type: 'string', multiple: true },
+        systems: { type: 'string', multiple: true },
+        keep: { type: 'string' },
         help: { type: 'boolean', short: 'h' },
       },
     })

@@ -19,6 +19,7 @@ import { footprint } from './suites/footprint.ts'
 import { hostile } from './suites/hostile.ts'
 import { memory } from './suites/memory.ts'
 import { migrations } from './suites/migrations.ts'
+import { online } from './suites/online.ts'
 import { overload } from './suites/overload.ts'
 import { peers } from './suites/peers.ts'
 import { restart } from './suites/restart.ts'
@@ -41,6 +42,7 @@ const SUITES: readonly Suite[] = [
   archive,
   vectors,
   migrations,
+  online,
   runSuite,
   hostile,
 ]

@@ -1,6 +1,7 @@
 // The interface of a suite. A new suite is a file in suites/, listed in main.ts and in the README,
 // with a smoke test in test/integration/bench/smoke-tests.ts.
 
+import type { SystemName } from './online/system-names.ts'
 import type { Circumstance } from './peers/circumstances.ts'
 
 /** One line of the result. Rates are of the whole load, latencies of single operations. */
@@ -52,6 +53,10 @@ export interface SuiteOptions {
   readonly circumstances: readonly Circumstance[]
   /** For `peers`: the names of the systems that are left out. */
   readonly without: readonly string[]
+  /** For `online`: the systems to measure, if not the usual ones. */
+  readonly systems: readonly SystemName[] | undefined
+  /** For `online`: the directory that keeps the generated data between runs. */
+  readonly keep: string | undefined
 }
 
 export interface Suite {

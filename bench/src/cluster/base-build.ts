@@ -6,11 +6,16 @@ import type * as Product from 'quorumlite'
 import { UsageError } from '../arguments.ts'
 
 /** The package `quorumlite` of a checkout. */
-export async function importProduct(checkout: string): Promise<typeof Product> {
+export function importProduct(checkout: string): Promise<typeof Product> {
+  return importEntry(checkout, 'quorumlite')
+}
+
+/** An entry point of that package, such as `quorumlite/load`. */
+export async function importEntry<T>(checkout: string, specifier: string): Promise<T> {
   const file = createRequire(builtFile(checkout, 'packages/quorumlite/dist/index.js')).resolve(
-    'quorumlite',
+    specifier,
   )
-  return (await import(pathToFileURL(file).href)) as typeof Product
+  return (await import(pathToFileURL(file).href)) as T
 }
 
 /** The file that starts the nodes of a checkout. */

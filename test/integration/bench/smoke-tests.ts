@@ -36,6 +36,21 @@ const PEER_LOADS = [
   'writes of 1 MB',
 ]
 
+const ONLINE_OPERATIONS = [
+  'no operation',
+  'rebuild',
+  'CREATE INDEX',
+  'ADD COLUMN',
+  'DROP COLUMN',
+  'constraint check',
+  'UPDATE',
+  'DELETE',
+  'ANALYZE',
+  'VACUUM',
+  'CSV import',
+  'DROP TABLE',
+]
+
 export const SMOKE_TESTS: Readonly<Record<string, SmokeTest>> = {
   archive: {
     requires: ['MinIO'],
@@ -92,6 +107,13 @@ export const SMOKE_TESTS: Readonly<Record<string, SmokeTest>> = {
       ),
       'read replicas of 10 databases': ['kibEach'],
     },
+  },
+  online: {
+    requires: ['PostgreSQL'],
+    results: each(
+      ONLINE_OPERATIONS.flatMap((name) => [`${name}: quorumlite`, `${name}: PostgreSQL`]),
+      ['p99Ms', 'longestMs', 'failed'],
+    ),
   },
   overload: {
     only: ['writes, HTTP', 'on one row, embedded', 'burst of 300, embedded'],

@@ -54,6 +54,18 @@ test('peers takes lists of circumstances and of systems to leave out', () => {
   expect(() => parse('peers --without base')).toThrow('--without accepts PostgreSQL and etcd')
 })
 
+test('online takes a list of systems, of which the base needs a checkout', () => {
+  const parse = (line: string): unknown =>
+    parseArguments(line.split(' '), [suite('online'), ...SUITES])
+  expect(parse('online --systems postgresql,base-idle --base old --keep data')).toMatchObject({
+    systems: ['PostgreSQL', 'base-idle'],
+    keep: 'data',
+  })
+  expect(() => parse('online --systems base')).toThrow('--systems base requires --base')
+  expect(() => parse('online --systems etcd')).toThrow('--systems accepts quorumlite, ')
+  expect(() => parse('writes --keep data')).toThrow('--keep requires the online suite')
+})
+
 test('the help text lists every suite', () => {
   expect(parseArguments(['--help'], SUITES)).toBeUndefined()
   expect(parseArguments(['writes', '-h'], SUITES)).toBeUndefined()
