@@ -23,5 +23,11 @@
 #include "sql/footprint-internals.h"
 #include "sql/schema-steps-internals.h"
 #include "sql/sqlite-internals.h"
-#include "sql/typing-internals.h"
+
+/* Each of these uses the ones before it. */
+#include "sql/typing/nodes.h"
+#include "sql/typing/coercions.h"
+#include "sql/typing/comparisons.h"
+#include "sql/typing/operations.h"
+#include "sql/typing/walk.h"
 #include "sql/column-types-internals.h"

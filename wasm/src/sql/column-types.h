@@ -3,7 +3,7 @@
 **
 ** After SQLite has resolved the names of a statement that uses a table with such a column, each
 ** expression gets a type, and operations on typed expressions become calls of the functions in
-** src/types (typing-internals.h). A comparison leaves the column as it is and converts the other side,
+** src/types (typing/walk.h). A comparison leaves the column as it is and converts the other side,
 ** so indexes apply. The expressions of an index are never rewritten: other builds of SQLite have to
 ** compute the same keys. */
 #ifndef QL_COLUMN_TYPES_H

@@ -13,24 +13,26 @@ const DECIMALS = ['price', 'rate', 'long', 'free', 'whole']
 const STAMPS = ['at', 'local']
 const COMPARISONS = ['=', '<>', '<', '<=', '>', '>=', 'is distinct from']
 const NUMBERS = [
-  ...[
-    '0',
-    '1',
-    '2',
-    '3',
-    '7',
-    '50',
-    '100',
-    '0.1',
-    '0.2',
-    '0.30',
-    '1.005',
-    '2.675',
-    '19.99',
-    '9.50',
-    '0.005',
-  ],
-  ...['99999.995', '1e2', '2.5e-3', '100.010000000000000001', '12345678901234567890.123456789'],
+  '0',
+  '1',
+  '2',
+  '3',
+  '7',
+  '50',
+  '100',
+  '0.1',
+  '0.2',
+  '0.30',
+  '1.005',
+  '2.675',
+  '19.99',
+  '9.50',
+  '0.005',
+  '99999.995',
+  '1e2',
+  '2.5e-3',
+  '100.010000000000000001',
+  '12345678901234567890.123456789',
 ]
 const DAYS = ['1969-12-31', '1999-12-31', '2000-01-01', '2024-02-28', '2024-02-29', '2024-03-01']
 const CLOCKS = ['00:00:00', '08:00:00', '12:00:00', '23:59:59']
@@ -162,6 +164,8 @@ export class RandomStatements {
       () =>
         `update t set ${column} = s.x from (select n as k, sum(n * 0.1) + max(doubled) as x from t group by n) s where k = n ${returning}`,
       () => `${insert} values ${row(100)} ${returning}`,
+      () =>
+        `with v(k, x) as (values (1, ${this.#literal()}), (2, ${this.#literal()})) update t set ${column} = x from v where k = n ${returning}`,
       () => `${insert} values ${row(100)}, ${row(101)}, ${row(102)} ${returning}`,
       () =>
         `${insert} select id + 100, n, ${this.#operand(2)}, ${this.#time()}, clock from t ${returning}`,
@@ -175,30 +179,24 @@ export class RandomStatements {
   #unusual(): string {
     const [column, stamp] = [this.#pick(DECIMALS), this.#pick([...STAMPS, 'day', 'clock'])]
     const value = this.#pick([
-      ...[
-        `${stamp} + 1`,
-        `${stamp} * 2`,
-        `${stamp} / 1000`,
-        `-${stamp}`,
-        `${stamp} like '2024%'`,
-        `${stamp} > price`,
-      ],
-      ...[
-        `sum(${stamp})`,
-        `abs(${stamp})`,
-        'at > clock',
-        `${stamp} > 'soon'`,
-        `${column} > 'many'`,
-        `${column} / 0`,
-      ],
-      ...[
-        `sqrt(abs(${column}))`,
-        `power(${column}, 2)`,
-        `${column} & 1`,
-        'cash / 3',
-        'cash * 0.333',
-        'day + 0.5',
-      ],
+      `${stamp} + 1`,
+      `${stamp} * 2`,
+      `${stamp} / 1000`,
+      `-${stamp}`,
+      `${stamp} like '2024%'`,
+      `${stamp} > price`,
+      `sum(${stamp})`,
+      `abs(${stamp})`,
+      'at > clock',
+      `${stamp} > 'soon'`,
+      `${column} > 'many'`,
+      `${column} / 0`,
+      `sqrt(abs(${column}))`,
+      `power(${column}, 2)`,
+      `${column} & 1`,
+      'cash / 3',
+      'cash * 0.333',
+      'day + 0.5',
       `sum(n) over (order by ${column} range 0.1 preceding)`,
     ])
     return `select ${value} from t order by 1 nulls last`
@@ -255,6 +253,7 @@ export class RandomStatements {
           '(7 / 2)',
           '(1 / 3.0)',
           'coalesce(null, 1.10)',
+          '(select 0.1 * 3)',
         ]),
     )
   }

@@ -60,7 +60,7 @@ test('defaults, triggers, views and copies have the types', async () => {
     CREATE VIEW recent AS SELECT id, exact, at FROM orders WHERE at > '2027-01-31 11:30+01';
     CREATE TRIGGER through INSTEAD OF INSERT ON recent BEGIN INSERT INTO log VALUES ('view', new.exact, new.at); END;
     UPDATE orders SET exact = 10, price = 100.214;
-    INSERT INTO recent VALUES (3, '0.13', '2027-01-01 01:00+01');
+    INSERT INTO recent VALUES (3, 0.125, '2027-01-01 01:00+01');
     CREATE TABLE copy (id INTEGER PRIMARY KEY, price REAL CONSTRAINT "type decimal(12,0)", exact TEXT, at TEXT, ms INTEGER, day TEXT) STRICT;
     INSERT INTO copy SELECT * FROM orders;
     CREATE TABLE sums AS SELECT sum(price) AS total FROM orders`)
@@ -83,20 +83,17 @@ test('comparisons use indexes', async () => {
     CREATE INDEX by_date ON orders (strftime('%Y', at)); CREATE UNIQUE INDEX cheap ON orders (id + 1) WHERE price < 5.5`)
   const { writer } = database
   for (const condition of [
-    ...[
-      'price > ?',
-      'price = 0.1 + 0.2',
-      'exact BETWEEN 1 AND ?',
-      'exact IN (1.5, ?)',
-      '2.5 < exact',
-    ],
-    ...[
-      'at < current_timestamp',
-      "ms > datetime('now', '-1 day')",
-      "ms = '2027-01-31'",
-      'day >= current_timestamp',
-    ],
-    ...["strftime('%Y', at) = ?", 'id + 1 = 2 AND price < 5.5'],
+    'price > ?',
+    'price = 0.1 + 0.2',
+    'exact BETWEEN 1 AND ?',
+    'exact IN (1.5, ?)',
+    '2.5 < exact',
+    'at < current_timestamp',
+    "ms > datetime('now', '-1 day')",
+    "ms = '2027-01-31'",
+    'day >= current_timestamp',
+    "strftime('%Y', at) = ?",
+    'id + 1 = 2 AND price < 5.5',
   ])
     expect(
       rows(
