@@ -79,9 +79,13 @@ export function nameOf(quoted: string): string {
 function toClauses(sql: string, tokens: readonly SqlToken[], keywords: RegExp): Clause[] {
   const groups: SqlToken[][] = []
   for (const [i, token] of tokens.entries()) {
+    // The name that declares a column's type is a clause by itself.
+    const isNamed =
+      wordOf(tokens[i - 2]) === 'constraint' &&
+      !(keywords === OF_COLUMN && nameOf(tokens[i - 1]!.text).startsWith('type '))
     const continues =
       CONTINUED.test(wordOf(tokens[i - 1])) ||
-      wordOf(tokens[i - 2]) === 'constraint' ||
+      isNamed ||
       (wordOf(token) === 'not' && wordOf(tokens[i + 1]) === 'deferrable')
     if (i === 0 || (keywords.test(wordOf(token)) && !continues)) groups.push([])
     groups.at(-1)!.push(token)

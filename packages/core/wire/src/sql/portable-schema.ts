@@ -102,6 +102,7 @@ function findImplicitDecimals(createTable: string): number[] {
   return splitDefinition(createTable).items.flatMap((item) => {
     const type = types.get(unquoteName(item[0]?.text ?? ''))
     if (type?.kind !== 'decimal' || type.precision !== undefined) return []
+    if (item.some(({ text }) => /^.type /i.test(text))) return []
     return item.filter((_, i) => isDecimalCollation(item, i)).map(({ start }) => start)
   })
 }
