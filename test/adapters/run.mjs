@@ -10,11 +10,14 @@
 //        node test/adapters/run.mjs --drizzle-1, for the project drizzle-1/, which needs no addon.
 //        node test/adapters/run.mjs --schema-edits [TOOL...], for the project schema-edits/, which
 //        needs no addon: drizzle, prisma, knex, sequelize, typeorm. Default: all of them.
+//        node test/adapters/run.mjs --imports [NAME...], for the project imports/, which needs
+//        PostgreSQL: random-statements, every-type. Default: both.
 
 import { execFileSync, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
-import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { PostgresServer } from '@quorumlite/harness/postgres-server'
 import { makeDirectory } from '@quorumlite/harness/temporary-directory'
 import { writeTarball } from '../../scripts/write-tarball.mjs'
 import { readProgram } from '../docs/join-blocks.mjs'
@@ -27,8 +30,11 @@ const TESTS_OF_PROJECT = {
   transactions: testTransactions,
   'drizzle-1': testDrizzle1,
   'schema-edits': testSchemaEdits,
+  imports: testImports,
 }
-const flag = /^--(orms|transactions|drizzle-1|schema-edits)$/.exec(process.argv[2] ?? '')?.[1]
+const flag = /^--(orms|transactions|drizzle-1|schema-edits|imports)$/.exec(
+  process.argv[2] ?? '',
+)?.[1]
 const projectName = flag ?? 'project'
 const given = process.argv.slice(flag ? 3 : 2)
 const source = join(import.meta.dirname, projectName)
@@ -58,7 +64,7 @@ try {
   )
   exposeWorkspaces('runtime', 'transport')
   console.log(`QL_SEED=${env.QL_SEED} repeats this run.`)
-  TESTS_OF_PROJECT[projectName]()
+  await TESTS_OF_PROJECT[projectName]()
 } finally {
   // Deleting the installed packages takes a minute on some disks, so the run does not wait for it.
   spawn('rm', ['-rf', project], { stdio: 'ignore' }).unref()
@@ -74,6 +80,22 @@ function testDrizzle1() {
 function testSchemaEdits() {
   cpSync(join(import.meta.dirname, 'project/schema-engine.js'), join(project, 'schema-engine.js'))
   run(process.execPath, '--test-reporter=spec', 'random-edits.test.js', ...given)
+}
+
+async function testImports() {
+  cpSync(join(import.meta.dirname, 'project/differential/values.js'), join(project, 'values.js'))
+  const forSqlite = readFileSync(join(source, 'postgres.prisma'), 'utf8')
+    .replaceAll(/postgres(ql)?"/g, 'sqlite"')
+    .replaceAll(/@db\..*/g, '')
+  writeFileSync(join(project, 'sqlite.prisma'), forSqlite)
+  for (const schema of ['postgres.prisma', 'sqlite.prisma'])
+    run('npx', '--no-install', 'prisma', 'generate', '--no-hints', '--schema', schema)
+  // Nothing reads the server's output while a test runs, so it must not log each error.
+  await using postgres = await PostgresServer.start('fsync=off', 'log_min_messages=log')
+  // node-postgres reads a timestamp without a zone as local time.
+  Object.assign(env, { QL_POSTGRES_URL: postgres.url('postgres'), TZ: 'UTC' })
+  for (const name of given.length > 0 ? given : ['random-statements', 'every-type'])
+    run(process.execPath, '--test-reporter=spec', `${name}.test.js`)
 }
 
 function testTransactions() {

@@ -16,7 +16,12 @@ import {
 import { StagedEdits } from '../../../packages/extensions/console/src/sql/staged-edits.ts'
 import { type Filter, isUnclear } from '../../../packages/extensions/console/src/sql/filter.ts'
 import { TableQuery } from '../../../packages/extensions/console/src/sql/table-query.ts'
-import { Excerpt, toLiteral, type Value } from '../../../packages/extensions/console/src/values.ts'
+import {
+  Excerpt,
+  parseTypedEdit,
+  toLiteral,
+  type Value,
+} from '../../../packages/extensions/console/src/values.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
 import { type ServedNode, serveNode } from './served-node.ts'
@@ -327,6 +332,54 @@ test.each(['real', 'integer', 'decimal(9, 2)', 'date', '', 'text'])(
       },
     )
     await fc.assert(property, { seed: SEED, numRuns: scaled(12, { nightly: 500 }) })
+  },
+)
+
+test.each([
+  ['text constraint "type decimal(30,2)"', ['9.5', '25', '100'], '9.504', '1,000'],
+  ['real constraint "type decimal(9,2)"', ['9.5', '25', '100'], '9.504', '10,5'],
+  ['text collate decimal', ['9.5', '25', '100'], '9.504', '1,000'],
+  [
+    'text constraint "type timestamptz"',
+    ['2027-01-31 08:00', '2027-01-31 12:00', '2028-01-01'],
+    '2027-01-31 11:00+02',
+    '2027',
+  ],
+  [
+    'integer constraint "type date epoch-ms"',
+    ['1969-01-31', '2027-02-01', '2028-01-01'],
+    '2027-01-31',
+    '31.1.2027',
+  ],
+])(
+  'a column declared as %s is filtered and edited by its type',
+  async (type, cells, bound, bad) => {
+    const table = await create(
+      `(k, a ${type})`,
+      cells.map((cell, i) => [BigInt(i), cell]),
+    )
+    const keys = async (operator: Filter['operator'], text: string) => {
+      const filter = { column: 1, operator, text }
+      expect(await isUnclear(client, table, filter)).toBe(false)
+      const query = new TableQuery(client, table, [filter], { column: 1, descending: true })
+      return (await query.rows(0, 9)).map(({ cells: [k] }) => Number(k))
+    }
+    expect([
+      await keys('>', bound),
+      await keys('=', cells[1]!),
+      await keys('≠', cells[1]!),
+    ]).toEqual([[2, 1], [1], [2, 0]])
+    expect(await isUnclear(client, table, { column: 1, operator: '<', text: bad })).toBe(true)
+    const { columnType } = table.columns[1]!
+    expect(parseTypedEdit(columnType!, bad)).toBeUndefined()
+    const load = () => new TableQuery(client, table, []).rows(0, 9)
+    const [first, second] = await load()
+    const typed = parseTypedEdit(columnType!, cells[1]!)!
+    expect(typed).toEqual(second!.cells[1])
+    const edits = new StagedEdits(table)
+    edits.update(first!, 1, typed)
+    await edits.save(client)
+    expect((await load())[0]!.cells[1]).toEqual(typed)
   },
 )
 

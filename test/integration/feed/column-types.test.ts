@@ -203,7 +203,7 @@ test('a file replica has every table and value', async () => {
 test('changesets apply to node:sqlite', async () => {
   const db = await create(KEYED)
   using copy = new DatabaseSync(':memory:', { enableForeignKeyConstraints: false })
-  const select = 'select amount, old, later from price order by length(amount), 1'
+  const select = 'select amount, old, later from price order by amount + 0'
   let hasChanged = false
   for await (const batch of changes(db, { after: 'snapshot', lossless: true })) {
     applyChangeset(copy, toChangeset(batch))
@@ -213,6 +213,28 @@ test('changesets apply to node:sqlite', async () => {
     hasChanged = true
   }
   expect(copy.prepare(select).all()).toEqual([...(await db.query(select))])
+})
+
+test.each([
+  ['text constraint "type decimal"', 'i * 1.25'],
+  ['text constraint "type decimal" collate decimal', 'i * 1.25'],
+  ['real constraint "type decimal(9,2)"', 'i * 0.01'],
+  ['text constraint "type timestamptz(3)"', "datetime(0, 'unixepoch', i || ' hours')"],
+  ['integer constraint "type date epoch-ms"', 'i * 86400000'],
+])('a snapshot has each row once if the key is %s', async (type, value) => {
+  const db = await create(`create table t (k ${type} primary key, body) without rowid;
+    with recursive n(i) as (select -150 union all select i + 1 from n where i < 150)
+    insert into t select ${value}, zeroblob(8000) from n`)
+  const keys: string[] = []
+  let batches = 0
+  for await (const batch of changes(db, { after: 'snapshot' })) {
+    for (const change of batch.changes) if (change.op === 'insert') keys.push(`${change.after.k}`)
+    batches++
+    if (batch.consistent) break
+  }
+  expect(batches).toBeGreaterThan(2)
+  const stored = await db.query('select k from t')
+  expect(keys.toSorted()).toEqual(stored.map(({ k }) => `${k}`).toSorted())
 })
 
 test('a principal learns only the types of its columns', async () => {
