@@ -22,6 +22,7 @@ import { migrations } from './suites/migrations.ts'
 import { online } from './suites/online.ts'
 import { overload } from './suites/overload.ts'
 import { peers } from './suites/peers.ts'
+import { postgresImport } from './suites/postgres-import.ts'
 import { restart } from './suites/restart.ts'
 import { runSuite } from './suites/run.ts'
 import { space } from './suites/space.ts'
@@ -43,6 +44,7 @@ const SUITES: readonly Suite[] = [
   vectors,
   migrations,
   online,
+  postgresImport,
   runSuite,
   hostile,
 ]

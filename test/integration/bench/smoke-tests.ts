@@ -129,6 +129,10 @@ export const SMOKE_TESTS: Readonly<Record<string, SmokeTest>> = {
     options: ['--warehouses', '1'],
     results: each(PEER_LOADS, ['ours', 'theirs']),
   },
+  'postgres-import': {
+    requires: ['PostgreSQL'],
+    results: each(['pg_dump | psql', 'quorumlite load'], ['seconds', 'ratioToPgDump']),
+  },
   restart: {
     options: ['--base', '.'],
     results: each(
