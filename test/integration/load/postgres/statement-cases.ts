@@ -59,8 +59,10 @@ export function statementCases(servers: Servers): void {
         }
         if (!Array.isArray(actual)) {
           const isExplained = actual.code === 'CONSTRAINT_CHECK' || actual.hint !== undefined
+          // This documented refusal depends on the values, so any comparison can get it.
+          const mayBeRefused = statement.mayBeRefused || /so large a fraction/.test(actual.message)
           if (isExplained && failed === 'true') counts.rejectedByBoth++
-          else if (isExplained && statement.mayBeRefused) counts.refused++
+          else if (isExplained && mayBeRefused) counts.refused++
           else wrong.push({ ...statement, error: actual.message })
           continue
         }
