@@ -1,4 +1,5 @@
 import {
+  beginsMigration,
   encodeStatement,
   QuorumliteError,
   type Statement,
@@ -257,6 +258,9 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     const encoded = encodeStatement(statement)
     const { begun } = this
     span?.setSlowPath(begun.state.slowPath)
+    // From now on, the leader decides which writes wait. A long transaction never runs again.
+    const isLong = this.#context.options.long === true && !this.#context.keepsLog
+    if (isLong && beginsMigration(statement.sql)) this.ticket?.become('ended')
     try {
       return await this.#context.admission.during(begun.send(statement, encoded, deadline))
     } catch (error) {

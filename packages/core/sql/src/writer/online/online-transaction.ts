@@ -1,16 +1,10 @@
 // Lets other writes continue beside a long transaction once it turns out to be a migration. Any other
 // long transaction keeps the write lock, because its caller may rely on what its statements report.
 
-import {
-  createsTemporaryObject,
-  firstWord,
-  FOREIGN_KEYS_UNSET,
-  type Statement,
-} from '@quorumlite/wire'
+import { beginsMigration, firstWord, type Statement } from '@quorumlite/wire'
 import type { TableLocks } from '../write-thread-messages.ts'
 import type { OnlineWrite } from './online-write.ts'
 
-const MAINTENANCE_VERBS = ['create', 'alter', 'drop', 'reindex', 'analyze']
 const ROW_VERBS = ['select', 'insert', 'update', 'delete', 'replace', 'with', 'values']
 /** A transaction that has sent more SQL than this before it changes the schema keeps the write lock. */
 const EARLIER_CHARS_MAX = 256 * 1024
@@ -82,9 +76,4 @@ export class OnlineTransaction {
     )
     if (!write.isLost) this.#write = write
   }
-}
-
-function beginsMigration(sql: string): boolean {
-  if (sql.includes(FOREIGN_KEYS_UNSET)) return true
-  return MAINTENANCE_VERBS.includes(firstWord(sql)) && !createsTemporaryObject(sql)
 }
