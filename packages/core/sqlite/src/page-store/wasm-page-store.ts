@@ -15,6 +15,7 @@ import {
   QL_NOT_A_DATABASE,
   ROOT_BYTES,
   QL_UNREADABLE,
+  SQLITE_ABORT_ROLLBACK,
   SQLITE_IOERR,
   SQLITE_OK,
 } from '../module/abi.ts'
@@ -140,6 +141,9 @@ export class WasmPageStore implements StoreHandle {
     // SQLite reads page 1 while it opens a connection, before extended result codes are enabled. So
     // a page that cannot be read shows as a plain SQLITE_IOERR.
     if (code === SQLITE_IOERR) throw pageStoreError(QL_UNREADABLE, `connect to ${this.name}`)
+    // Another thread may have disposed the store since this one has opened it.
+    if (code === (SQLITE_ABORT_ROLLBACK & 0xff))
+      throw new PageStoreError('STATE', `cannot connect to ${this.name}: it has been dropped`)
     if (code !== SQLITE_OK) throw pageStoreError(code, `connect to ${this.name}`)
     heap.refresh()
     const pointer = heap.u32(heap.out)

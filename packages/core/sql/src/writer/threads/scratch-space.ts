@@ -28,6 +28,7 @@ export class ScratchSpace {
   /** The bytes that the current write has written to its files. */
   bytesWritten = 0
   readonly #limits: NodeLimits
+  readonly #open = new Set<ScratchFile>()
   #write!: ScratchOwner
   /**
    * The number of pages that the open files take on disk. The gaps of a sparse file take nothing.
@@ -57,7 +58,7 @@ export class ScratchSpace {
     const file = this.disk.create()
     const written = new PageSet()
     this.#pagesUntilCheck = 0
-    return {
+    const counted: ScratchFile = {
       read: (into, offset) => file.read(into, offset),
       write: (bytes, offset) => {
         const end = Math.ceil((offset + bytes.length) / PAGE_BYTES)
@@ -70,10 +71,17 @@ export class ScratchSpace {
         this.bytesWritten += bytes.length
       },
       close: () => {
+        if (!this.#open.delete(counted)) return
         this.#usedPages -= written.size
         file.close()
       },
     }
+    this.#open.add(counted)
+    return counted
+  }
+
+  closeAll(): void {
+    for (const file of this.#open) file.close()
   }
 
   #takePage(): void {

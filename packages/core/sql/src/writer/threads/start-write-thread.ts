@@ -45,6 +45,8 @@ export function startInlineWriteThread(
   const terminate = (): void => {
     its.close()
     own[Symbol.dispose]()
+    // Node.js does this for a real thread.
+    scratch.closeAll()
     onEnded(new Error('the thread was terminated'))
   }
   return { port, ended: new Promise((resolve) => (onEnded = resolve)), terminate }

@@ -91,8 +91,7 @@ export class Replay {
         }
       }
       rows.finish()
-      if (keys.has(tables.sourceCountersRoot ?? -1))
-        copyCounters(versions[1], draft, tables, shapeOf)
+      if (tables.countersRoot) copyCounters(versions[1], draft, tables, shapeOf)
     }
     new CaptureBuffer(draft).trusting('schema', () => replayWith(draft, triggers, replay))
   }

@@ -24,9 +24,9 @@ export function readTriggers(connection: Connection): Trigger[] {
 }
 
 export function formOf(connection: Connection, { table, sql }: Trigger): TriggerForm | undefined {
-  const { primaryKey, fields, hasRowid } = readShape(connection, table)
+  const { primaryKey, fields, hasRowid, hasKeyCollation } = readShape(connection, table)
   const rowids = ROWID_NAMES.filter((it) => hasRowid && (it === fields[0] || !fields.includes(it)))
-  const keys = [...(primaryKey.length === 1 ? primaryKey : []), ...rowids]
+  const keys = [...(primaryKey.length === 1 && !hasKeyCollation ? primaryKey : []), ...rowids]
   return parseTriggerForm(sql, table, keys)
 }
 

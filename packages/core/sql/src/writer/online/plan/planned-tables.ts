@@ -30,6 +30,8 @@ export interface PlannedTable {
   isRewritten: boolean
   /** Whether SQLite has numbered its rows in a copy, so that their rowids differ in a replay. */
   isRenumbered: boolean
+  /** Whether it is a copy that no later statement has written to. */
+  isAsCopied: boolean
 }
 
 /** A table as the other writes see it. */
@@ -149,6 +151,7 @@ export class PlannedTables {
       isChanged: isNew,
       isRewritten: isNew,
       isRenumbered: false,
+      isAsCopied: false,
     }
     table.group.tables.add(table)
     this.all.push(table)

@@ -96,11 +96,12 @@ function targetInTrigger(words: Words, table: string, keys: readonly string[]): 
   const form = parseRowForm(words)
   if (!form || form.target !== table) return form?.target
   const [column = '', equals, row, dot, same] = form.condition.map(unquoteName)
+  // IS would match all rows whose primary key is NULL.
   const isOwnRow =
     form.condition.length === 5 &&
     keys.includes(column) &&
     same === column &&
-    /^(==?|is) (new|old) \.$/.test(`${equals} ${row} ${dot}`)
+    /^==? (new|old) \.$/.test(`${equals} ${row} ${dot}`)
   return form.kind === 'update' && isOwnRow ? table : undefined
 }
 

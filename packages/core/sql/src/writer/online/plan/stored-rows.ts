@@ -23,6 +23,8 @@ export interface TableShape {
   readonly notNull: readonly string[]
   readonly hasConflictClause: boolean
   readonly hasCounter: boolean
+  /** Whether the primary key names a collation, so that `=` on its column can match several rows. */
+  readonly hasKeyCollation: boolean
 }
 
 export const ROWID_NAMES: readonly string[] = ['rowid', '_rowid_', 'oid']
@@ -60,7 +62,14 @@ export function readShape(connection: Connection, name: string, ignoresRowid = f
     notNull: columns.filter(([, , , isNotNull]) => isNotNull).map(([column]) => column),
     hasConflictClause: hasWord(words, ['conflict']),
     hasCounter: hasWord(words, ['autoincrement']),
+    hasKeyCollation: hasWord(keyListOf(words), ['collate']),
   }
+}
+
+/** The column list of a PRIMARY KEY table constraint, and the constraints after it. */
+function keyListOf(words: readonly string[]): readonly string[] {
+  const at = words.findIndex((word, i) => word === 'primary' && words[i + 2] === '(')
+  return at < 0 ? [] : words.slice(at)
 }
 
 export function keyOf({ keyLength }: TableShape, row: Row): Row {

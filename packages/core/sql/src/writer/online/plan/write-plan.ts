@@ -212,6 +212,7 @@ export class WritePlan {
     for (const table of [target, ...children]) {
       table.isChanged = true
       table.isEmpty = false
+      table.isAsCopied = kind === 'copy'
       table.isRewritten ||= kind !== 'delete'
     }
     if (kind === 'copy')
