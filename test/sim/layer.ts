@@ -18,6 +18,7 @@ export interface Layer {
     | 'full'
     | 'transactions'
     | 'page-cache'
+    | 'online'
     | 'formation'
     | 'deployment'
     | 'recovery'

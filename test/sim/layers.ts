@@ -9,6 +9,7 @@ export const LAYER_NAMES = [
   'full',
   'transactions',
   'page-cache',
+  'online',
   'formation',
   'deployment',
   'recovery',
@@ -37,6 +38,8 @@ export async function loadLayer(name: LayerName): Promise<Layer> {
       return (await import('./full/layer.ts')).transactionsLayer
     case 'page-cache':
       return (await import('./full/layer.ts')).pageCacheLayer
+    case 'online':
+      return (await import('./online/layer.ts')).onlineLayer
     case 'formation':
       return (await import('./formation/layer.ts')).formationLayer
     case 'deployment':

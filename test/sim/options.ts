@@ -19,6 +19,7 @@ To run 10,000 new seeds, replay one seed, or replay it with a trace:
                       formation: complete nodes that start in any order, change addresses and lose their disks;
                       transactions: short runs of complete nodes, with most transactions in application threads;
                       page-cache: like transactions, but the applications are guests with small page caches;
+                      online: long writes beside small ones, with a fault in each phase;
                       deployment: service instances that are replaced, scaled and restarted;
                       recovery: an operator recovers the wrong node, recovers twice, or recovers at the wrong time;
                       rollback: complete nodes, one of which is restored from a disk snapshot;

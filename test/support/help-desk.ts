@@ -1,7 +1,9 @@
 // A small schema with everything that a long write has to get right, long writes on it, and the small
 // writes that run beside them. Plain SQLite, given the same statements in commit order, is the reference.
 
-import { DatabaseSync } from 'node:sqlite'
+import { DatabaseSync, type SQLOutputValue } from 'node:sqlite'
+import type { Client } from '@quorumlite/client'
+import { FOREIGN_KEYS_UNSET } from '@quorumlite/wire'
 import type { SeededRandom } from '../sim/random.ts'
 
 const series = (count: number): string =>
@@ -208,6 +210,48 @@ export const LONG_WRITES: readonly LongWrite[] = [
   },
 ]
 
+/** Makes a batch too slow for the SQL worker, without using a table. */
+export const SLOW: string = `${series(9_000)} select max(i) from n`
+
+export interface LongWriteOptions {
+  readonly inTransaction: boolean
+  readonly database?: string
+  readonly timeoutMs?: number
+  readonly signal?: AbortSignal
+}
+
+/** Returns the log index of the commit, and for a batch how many rows each statement has changed. */
+export async function runLongWrite(
+  client: Client,
+  { statements, isMigration = false }: Pick<LongWrite, 'statements' | 'isMigration'>,
+  { inTransaction, database: name = 'main', ...given }: LongWriteOptions,
+): Promise<{ index: number; changes: number[] | undefined }> {
+  const database = client.database(name)
+  const options = { timeoutMs: 600_000, ...given }
+  if (statements[0] === 'vacuum') {
+    const { position } = await database.execute('vacuum', [], options)
+    return { index: position.index, changes: undefined }
+  }
+  if (!inTransaction) {
+    const settings = { foreignKeysOff: isMigration, migration: isMigration }
+    const results = await database.batch([...statements, SLOW], { ...options, ...settings })
+    const changes = results.slice(0, -1).map((it) => it.changes)
+    return { index: results[0]!.position.index, changes }
+  }
+  const tx = await database.begin({ ...options, long: true })
+  try {
+    await tx.execute(`${FOREIGN_KEYS_UNSET}; pragma foreign_keys = ${!isMigration}`)
+    for (const sql of statements) await tx.execute(sql)
+    if ((await tx.query('pragma foreign_key_check')).length > 0)
+      throw Object.assign(new Error('an orphan'), { code: 'CONSTRAINT_FOREIGNKEY' })
+  } catch (error) {
+    await tx.rollback().catch(() => undefined)
+    throw error
+  }
+  await tx.commit()
+  return { index: client.position!.index, changes: undefined }
+}
+
 /** A small write, with the table that it names. It may fail, as before or after a long write. */
 export function smallWrite(random: SeededRandom): { table: string; sql: string } {
   const below = (limit: number): number => 1 + random.below(limit)
@@ -301,8 +345,8 @@ export async function helpDeskContents(query: Query): Promise<Record<string, str
 export class Reference {
   readonly #db = new DatabaseSync(':memory:')
 
-  constructor() {
-    this.#db.exec(HELP_DESK)
+  constructor(schema: string = HELP_DESK) {
+    this.#db.exec(schema)
   }
 
   /** Runs statements as one transaction, and returns how many rows each has changed. */
@@ -314,6 +358,7 @@ export class Reference {
     if (statements[0] === 'vacuum') return (db.exec('vacuum'), [0])
     db.exec(`pragma foreign_keys = ${isMigration ? 'off' : 'on'}; begin`)
     try {
+      const counters = isMigration ? this.#counters() : []
       const changes = statements.map((script) => {
         if (/^(create|alter|drop|analyze$)/.test(script.trim())) return (db.exec(script), 0)
         const counts = script
@@ -321,6 +366,11 @@ export class Reference {
           .map((sql) => (sql === 'analyze' ? 0 : db.prepare(sql).run().changes))
         return counts.reduce<number>((sum, count) => sum + Number(count), 0)
       })
+      // Unlike in plain SQLite, a rebuilt table keeps its counter: docs/guides/migrations.md
+      for (const { name, seq } of counters)
+        db.prepare(
+          'update sqlite_sequence set seq = max(seq, cast(? as integer)) where name = ?',
+        ).run(seq!, name!)
       if (isMigration && db.prepare('pragma foreign_key_check').get()) throw new Error('an orphan')
       if (keeps) db.exec('commit')
       return changes
@@ -329,8 +379,15 @@ export class Reference {
     }
   }
 
+  #counters(): Record<string, SQLOutputValue>[] {
+    const exists = this.#db
+      .prepare(`select 1 from sqlite_schema where name = 'sqlite_sequence'`)
+      .get()
+    return exists ? this.#db.prepare('select name, seq from sqlite_sequence').all() : []
+  }
+
   /** Whether the write would fail now. */
-  refuses(write: LongWrite): boolean {
+  refuses(write: Pick<LongWrite, 'statements' | 'isMigration'>): boolean {
     try {
       this.write(write, false)
       return false

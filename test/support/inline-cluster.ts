@@ -15,6 +15,7 @@ import {
   type NodeKeyFiles,
   type TokenUseFile,
 } from '@quorumlite/node'
+import { inspectFunctions } from '@quorumlite/sql'
 import type { Engine, PageStore, WebAssemblyMemory } from '@quorumlite/sqlite'
 import {
   createSimulatedDisk,
@@ -37,6 +38,7 @@ import {
 } from '@quorumlite/transport'
 import { type LocalWriter, STABLE_LIMITS } from '@quorumlite/wire'
 import { createStoppableClock, type StoppableClock } from './stoppable-clock.ts'
+import type { WriteThread } from './write-phases.ts'
 
 /** Size of journal files: small, so that nodes often begin new ones. */
 const SEGMENT_BYTES = 64 * 1024
@@ -86,6 +88,7 @@ export interface InlineClusterOptions {
   /** Called with the empty disk of each new machine. */
   readonly onDisk?: (machine: number, disk: SimulatedDisk) => void
   readonly observer?: ClusterObserver
+  readonly onWriteThread?: (machine: number, thread: WriteThread) => void
 }
 
 /** Called as soon as the parts of a node exist. */
@@ -264,6 +267,7 @@ export class InlineCluster {
       limits,
       isTakeover,
       pipeline: this.#options.pipeline ?? true,
+      ...(given.functions && { functions: await inspectFunctions(given.functions) }),
     }
     const life = machine.random.fork(`life ${this.clock.nowMs()}`)
     // Loading modules and compiling WebAssembly take real time, during which the virtual clock
@@ -295,6 +299,7 @@ export class InlineCluster {
       compression: this.#options.compression ?? inlineCompression,
       portDelayMs: () => life.next() * 0.2,
       threadDelayMs: threadDelayMs ? () => (1 + life.next()) * threadDelayMs : undefined,
+      onWriteThread: (thread: WriteThread) => this.#options.onWriteThread?.(i, thread),
       portClock: heldClock(clock, () =>
         machine.isWorkerHung ? HELD_POLL_MS : busyUntilMs - clock.nowMs(),
       ),

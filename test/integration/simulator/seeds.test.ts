@@ -12,6 +12,7 @@ test.each([
   [3, 'full'],
   [2, 'formation'],
   [3, 'transactions'],
+  [5, 'online'],
   [2, 'deployment'],
   [1, 'recovery'],
   [2, 'rollback'],

@@ -3,7 +3,7 @@
 import { DatabaseSync } from 'node:sqlite'
 import type { Client } from '@quorumlite/client'
 import { QuorumliteDialect } from '@quorumlite/orms/kysely'
-import { FOREIGN_KEYS_UNSET, splitStatements } from '@quorumlite/wire'
+import { splitStatements } from '@quorumlite/wire'
 import { Kysely, sql as raw } from 'kysely'
 import { Migrator } from 'kysely/migration'
 import { migrate } from 'quorumlite'
@@ -22,6 +22,8 @@ import {
   LONG_WRITES,
   type LongWrite,
   Reference,
+  runLongWrite,
+  SLOW,
   smallWrite,
 } from '../../support/help-desk.ts'
 import { scaled } from '../../support/scale.mjs'
@@ -37,9 +39,6 @@ interface Commit {
 }
 
 const PATIENT = { timeoutMs: 600_000 }
-/** Makes a batch too slow for the SQL worker, without using a table. */
-const SLOW =
-  'with recursive n(i) as (select 1 union all select i + 1 from n limit 9000) select max(i) from n'
 
 type Way = 'batch' | 'transaction' | 'migrate' | 'Kysely'
 
@@ -55,36 +54,12 @@ async function migrateWithKysely(database: Client, statements: readonly string[]
 }
 
 async function runLong(client: Client, write: LongWrite, way: Way): Promise<Commit> {
-  const { statements, isMigration = false } = write
-  if (statements[0] === 'vacuum') {
-    const { position } = await client.execute('vacuum', [], PATIENT)
-    return { index: position.index, write, changes: undefined }
-  }
-  if (way === 'migrate' || way === 'Kysely') {
-    const migration = { name: '1', sql: [...statements, SLOW].join(';') }
-    if (way === 'migrate') await migrate(client, [migration], { baseline: 'none' })
-    else await migrateWithKysely(client, statements)
-    return { index: client.position!.index, write, changes: undefined }
-  }
-  if (way === 'batch') {
-    const options = { ...PATIENT, foreignKeysOff: isMigration, migration: isMigration }
-    const results = await client.batch([...statements, SLOW], options)
-    return {
-      index: results[0]!.position.index,
-      write,
-      changes: results.slice(0, -1).map((it) => it.changes),
-    }
-  }
-  const tx = await client.begin({ ...PATIENT, long: true })
-  try {
-    await tx.execute(`${FOREIGN_KEYS_UNSET}; pragma foreign_keys = ${!isMigration}`)
-    for (const sql of statements) await tx.execute(sql)
-    if ((await tx.query('pragma foreign_key_check')).length > 0) throw new Error('an orphan')
-  } catch (error) {
-    await tx.rollback().catch(() => undefined)
-    throw error
-  }
-  await tx.commit()
+  const { statements } = write
+  if (statements[0] === 'vacuum' || (way !== 'migrate' && way !== 'Kysely'))
+    return { write, ...(await runLongWrite(client, write, { inTransaction: way !== 'batch' })) }
+  const migration = { name: '1', sql: [...statements, SLOW].join(';') }
+  if (way === 'migrate') await migrate(client, [migration], { baseline: 'none' })
+  else await migrateWithKysely(client, statements)
   return { index: client.position!.index, write, changes: undefined }
 }
 

@@ -8,6 +8,7 @@ import { SeededRandom } from '../random.ts'
 import type { Trace } from '../trace.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { checkFinalState, readFinalState } from './checks/final-checks.ts'
+import { ReplicaChecksums } from './checks/replica-checksums.ts'
 import { MachineClock } from './cluster/machine-clock.ts'
 import { Machines, type ReplicaState } from './cluster/machines.ts'
 import { NodeObserver } from './cluster/node-observer.ts'
@@ -53,7 +54,7 @@ export async function runFull(
   let run: FullRun | undefined
   const clock = createTracedClock(trace, () => {
     coverage.count('event')
-    run?.compareReplicas()
+    run?.checksums.compare()
   })
   const observer = new NodeObserver({
     coverage,
@@ -111,6 +112,7 @@ interface FullRunOptions {
 }
 
 class FullRun {
+  readonly checksums: ReplicaChecksums
   readonly #cluster: InlineCluster
   readonly #plan: FullPlan
   readonly #random: SeededRandom
@@ -120,10 +122,6 @@ class FullRun {
   readonly #replay: MessageReplay
   readonly #machines: Machines
   readonly #services: Services
-  /** By applied index: the checksums of the first replica that reached it. */
-  readonly #checksums = new Map<number, string>()
-  /** Last known applied index of each machine. */
-  readonly #applied: number[] = []
 
   constructor({ cluster, plan, random, trace, coverage, observer, replay }: FullRunOptions) {
     this.#cluster = cluster
@@ -134,6 +132,7 @@ class FullRun {
     this.#observer = observer
     this.#replay = replay
     this.#machines = new Machines(cluster, random, trace, coverage)
+    this.checksums = new ReplicaChecksums(this.#machines, observer)
     this.#services = new Services(this.#machines, coverage, plan.cachedPages)
   }
 
@@ -226,23 +225,6 @@ class FullRun {
 
   async checkpoint(machine: number): Promise<void> {
     await this.#cluster.machines[machine]!.node?.server.replica.checkpoint()
-  }
-
-  /** At every event: replicas with the same applied index must have the same checksums. */
-  compareReplicas(): void {
-    for (const [i, { node }] of this.#cluster.machines.entries()) {
-      const index = node?.server.replica.state.appliedIndex
-      if (index === undefined || index === this.#applied[i]) continue
-      this.#applied[i] = index
-      this.#observer.onApplied(i)
-      const { checksums } = this.#machines.replicaState(i)
-      const known = this.#checksums.get(index)
-      if (known === undefined) this.#checksums.set(index, checksums)
-      else if (known !== checksums) {
-        const what = `machine ${i} has ${checksums} at index ${index}, others had ${known}`
-        this.#machines.violations.push(what)
-      }
-    }
   }
 
   #throwViolations(): void {

@@ -16,6 +16,7 @@ import { LOCAL_TRANSACTION_MUTANTS } from './local-transactions.ts'
 import { LONG_WRITE_MUTANTS } from './long-writes.ts'
 import { LOST_FILE_MUTANTS } from './lost-files.ts'
 import type { Mutant } from './mutant.ts'
+import { ONLINE_WRITE_MUTANTS } from './online-writes.ts'
 import { PAGE_CACHE_MUTANTS } from './page-cache.ts'
 import { PAGE_MEMORY_MUTANTS } from './page-memory.ts'
 import { PAGE_TABLE_MUTANTS } from './page-table.ts'
@@ -38,6 +39,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PAGE_MEMORY_MUTANTS,
   ...PAGE_TABLE_MUTANTS,
   ...LONG_WRITE_MUTANTS,
+  ...ONLINE_WRITE_MUTANTS,
   ...CONCURRENT_TRANSACTION_MUTANTS,
   ...LOCAL_TRANSACTION_MUTANTS,
   ...PAGE_CACHE_MUTANTS,

@@ -46,6 +46,7 @@ const SEEDS_MAX = {
   formation: 1_500,
   transactions: 2_000,
   'page-cache': 2_000,
+  online: 2_000,
   deployment: 1_500,
   recovery: 1_500,
   rollback: 2_000,

@@ -7,7 +7,7 @@ import {
   type SqlReport,
   StatementRecorder,
 } from '@quorumlite/sql'
-import { createNodeEngine, SqlSupervisor } from '@quorumlite/sql/service'
+import { createNodeEngine, SqlSupervisor, type StartSqlOptions } from '@quorumlite/sql/service'
 import type { NodeStorage } from '@quorumlite/storage'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import type { NodeMetrics } from '@quorumlite/wire'
@@ -40,6 +40,8 @@ export interface InlinePlatform extends Platform {
    * cannot wait for the loading.
    */
   readonly engine?: Engine
+  /** Lets simulations follow and delay the commands to each write thread. */
+  readonly onWriteThread?: StartSqlOptions['onWriteThread']
 }
 
 /**
@@ -73,10 +75,9 @@ export async function openInlineNode(
     (storage = await platform.openStorage(...given))
   const pageSource = new BlockPages((block) => storage?.readBlockSync(block))
   const sqlOptions = { port: sqlPort, options, functions, clock, random, storeListener: databases }
-  const sql = new SqlSupervisor(
-    { ...sqlOptions, pageSource, scratchDisk, portDelayMs: platform.threadDelayMs ?? portDelayMs },
-    engine,
-  )
+  const { threadDelayMs = portDelayMs, onWriteThread } = platform
+  const threads = { scratchDisk, portDelayMs: threadDelayMs, onWriteThread }
+  const sql = new SqlSupervisor({ ...sqlOptions, ...threads, pageSource }, engine)
   let fail: (cause: Error) => void = () => undefined
   const failed = new Promise<Error>((resolve) => (fail = resolve))
   try {

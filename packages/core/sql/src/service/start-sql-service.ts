@@ -51,6 +51,8 @@ export interface StartSqlOptions {
    */
   readonly scratchDisk?: ScratchDisk | undefined
   readonly portDelayMs?: PortDelay | undefined
+  /** Called with each write thread that runs in the calling thread, before its first command. */
+  readonly onWriteThread?: ((thread: StartedWriteThread) => void) | undefined
   /** The port to the host thread, if that is not the calling thread. */
   readonly hostPort?: Port<HostThreadReport, AddressCommand>
   /** Shared with the thread at the other end of `hostPort`. */
@@ -176,7 +178,9 @@ export class SqlSupervisor {
     const { sharing } = engine
     if (sharing && startWriter) return startWriter({ ...setup, sharing })
     const disk = scratchDisk ?? directoryScratchDisk(options.dataDir, setup.reader)
-    return startInlineWriteThread(engine, setup, { disk, clock, portDelayMs, functions })
+    const thread = startInlineWriteThread(engine, setup, { disk, clock, portDelayMs, functions })
+    this.#options.onWriteThread?.(thread)
+    return thread
   }
 
   async #restart(why: Failure): Promise<void> {
