@@ -303,6 +303,10 @@ void QL_EXPORT(ql_overlay_discard)(void);
 **    4 u32 page count                 12 u32 the QL_LIMIT_ that was exceeded, or 0 */
 void QL_EXPORT(ql_overlay_info)(uint8_t *out);
 
+/* How much of a table the statement on an overlay has scanned, from 0 to 100, as of a few polls ago. It is 0
+** without a scan. The host may call this while it is being polled. */
+int QL_EXPORT(ql_overlay_scan_percent)(void);
+
 /* Encodes the next `pages_max` changed pages of a committed overlay as an entry, and writes it to `entry`. Each
 ** entry is based on the previous one, and has the final page count. The first entry is based on the pinned version,
 ** or on ql_blank_page1 if `on_blank` is set. Returns SQLITE_DONE after the last entry. */

@@ -13,11 +13,12 @@ const PATIENT = { timeout: 60_000 }
 /** The write thread then has to spill the pages of the second statement. */
 const SMALL_CACHE = { experimental: { readerMemoryBytesMax: 128 << 20 } }
 const COUNTING = 'with n(i) as (select 1 union all select i + 1 from n) select'
-const MIGRATION = `create table big (v);
+const MIGRATION = `create table big as ${COUNTING} i as v from n limit 100000;
   insert into big ${COUNTING} zeroblob(1000000) from n limit 40;
-  insert into t ${COUNTING} max(i) || 'secret' from n;
+  insert into t select (${COUNTING} max(i) || 'secret' from n) from big where v = 70000;
   drop table big`
-const SHOWN = `insert into t ${COUNTING} max(i) || ? from n`.replaceAll('1', '?')
+const SHOWN =
+  `insert into t select (${COUNTING} max(i) || ? from n) from big where v = ?`.replaceAll('1', '?')
 
 test('a migration shows its name, statement and progress, and the status names it as a blocker', async () => {
   const [dataDir, migrations] = [directoryForTest('progress'), directoryForTest('migrations')]
@@ -34,6 +35,8 @@ test('a migration shows its name, statement and progress, and the status names i
     migration: '002-endless.sql',
     phase: 'executing',
     statementCount: 4,
+    // The statement is stuck at row 70,000 of 100,040. The 40 large rows fill a few more leaves.
+    scanPercent: expect.closeTo(66, -1),
     sql: expect.stringContaining(SHOWN),
   })
   const { id, bytesWritten } = (await find())!

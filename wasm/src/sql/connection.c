@@ -186,8 +186,18 @@ int ql_conn_set_view(sqlite3 *db, int speculative) {
   return SQLITE_OK;
 }
 
-static int poll_host(void *unused) {
-  (void)unused;
+#define POLLS_PER_SCAN_CHECK 16
+
+static QL_PER_INSTANCE uint32_t polls;
+static QL_PER_INSTANCE int scan_percent;
+
+int ql_overlay_scan_percent(void) { return scan_percent; }
+
+static int poll_host(void *db) {
+  if (++polls % POLLS_PER_SCAN_CHECK == 0) {
+    const ql_conn *conn = ql_conn_of(db);
+    if (conn && conn->file->base.pMethods == &ql_overlay_methods) scan_percent = ql_find_scan_percent(db, scan_percent);
+  }
   /* SQLite also polls after the last step. An interrupt then would report a committed statement as
   ** failed. */
   if (ql_current_run.owner && ql_current_run.has_committed) return 0;
@@ -195,7 +205,7 @@ static int poll_host(void *unused) {
 }
 
 void ql_conn_poll_every(sqlite3 *db, int operations) {
-  sqlite3_progress_handler(db, operations, operations > 0 ? poll_host : 0, 0);
+  sqlite3_progress_handler(db, operations, operations > 0 ? poll_host : 0, db);
 }
 
 /* Undoes what a request has done to the connection itself. */

@@ -81,6 +81,7 @@ int ql_conn_limit_temp(ql_conn *conn);
 void ql_allow_quoted_strings(sqlite3 *db, int allow);
 int ql_is_nested_compilation(sqlite3 *db);
 void ql_forget_actions(sqlite3 *db);
+int ql_find_scan_percent(sqlite3 *db, int previous);
 
 /* capture.c: whether the host has yet to take the changes of the open transaction. */
 int ql_capture_is_pending(sqlite3 *db);

@@ -67,3 +67,39 @@ int ql_has_statistics(sqlite3 *db) {
 int ql_has_other_cookie(sqlite3 *db, int cookie) {
   return DbHasProperty(db, 0, DB_SchemaLoaded) && db->aDb[0].pSchema->schema_cookie != cookie;
 }
+
+/* The share of its b-tree that a cursor has passed, if all pages of a level are equally full. */
+static int percent_passed(const BtCursor *cursor) {
+  double passed = 0, share = 100;
+  for (int depth = 0; depth < cursor->iPage; depth++) {
+    share /= cursor->apPage[depth]->nCell + 1;
+    passed += share * cursor->aiIdx[depth];
+  }
+  return (int)MIN(passed, 100);
+}
+
+/* Returns how far the outermost running scan of a table or index has come, or 0 without one. A cursor
+** loses its path while its b-tree is changed, and `previous` then stands. Only the progress handler
+** may call this, because cursors are consistent only between instructions. */
+int ql_find_scan_percent(sqlite3 *db, int previous) {
+  int percent = 0;
+  for (const Vdbe *program = db->pVdbe; program; program = program->pVNext) {
+    if (program->eVdbeState != VDBE_RUN_STATE) continue;
+    /* While a trigger runs, the first frame has the statement's own instructions and cursors. */
+    const VdbeFrame *frame = program->pFrame;
+    while (frame && frame->pParent) frame = frame->pParent;
+    const Op *ops = frame ? frame->aOp : program->aOp;
+    const int count = frame ? frame->nOp : program->nOp;
+    for (int i = 0; i < count; i++) {
+      if (ops[i].opcode != OP_Rewind) continue;
+      const VdbeCursor *cursor = (frame ? frame->apCsr : program->apCsr)[ops[i].p1];
+      if (!cursor || cursor->eCurType != CURTYPE_BTREE || cursor->isEphemeral || cursor->iDb != 0) continue;
+      const BtCursor *btree = cursor->uc.pCursor;
+      if (btree->eState == CURSOR_REQUIRESEEK) percent = previous;
+      else if (btree->eState == CURSOR_VALID || btree->eState == CURSOR_SKIPNEXT) percent = percent_passed(btree);
+      else continue;
+      break;
+    }
+  }
+  return percent;
+}

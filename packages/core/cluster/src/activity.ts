@@ -52,6 +52,8 @@ export interface Activity {
   /** While a long write is `executing`: its running statement, from 1, in its migration or batch. */
   readonly statementNumber?: number
   readonly statementCount?: number
+  /** While a long write scans a table or an index: how much of it has been read, from 1 to 100. */
+  readonly scanPercent?: number
   /** The bytes of changed pages, journals and sorts that a long write has written to disk so far. */
   readonly bytesWritten?: number
   /**

@@ -324,6 +324,8 @@ export interface ActivityRecord {
   readonly statementCount?: number | undefined
   /** What a long write has written to its scratch files. */
   readonly bytesWritten?: number | undefined
+  /** How much of a table the running statement of a long write has scanned. */
+  readonly scanPercent?: number | undefined
 }
 
 export declare const ActivityRecord: MessageCodec<ActivityRecord>

@@ -1651,6 +1651,7 @@ export const ActivityRecord = {
       w.uint32(1792).uint32(m.statementNumber)
     if (m.statementCount != null && m.statementCount !== 0) w.uint32(1800).uint32(m.statementCount)
     if (m.bytesWritten != null && m.bytesWritten !== 0) w.uint32(1808).uint64(m.bytesWritten)
+    if (m.scanPercent != null && m.scanPercent !== 0) w.uint32(1816).uint32(m.scanPercent)
 
     return w
   },
@@ -1789,6 +1790,12 @@ export const ActivityRecord = {
           if (u !== 0) break
           if ((v = r.uint64()) !== 0) m.bytesWritten = v
           else delete m.bytesWritten
+          continue
+        }
+        case 227: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.scanPercent = v
+          else delete m.scanPercent
           continue
         }
       }

@@ -12,6 +12,7 @@ type Progress = Pick<
   | 'statementNumber'
   | 'statementCount'
   | 'bytesWritten'
+  | 'scanPercent'
   | 'pagesDone'
   | 'pagesTotal'
 >
@@ -32,6 +33,7 @@ export function describeProgress(task: ClientTask): Progress {
       statementCount: count,
     }),
     bytesWritten: inThread?.bytesWritten,
+    scanPercent: phase === 'executing' || phase === 'checking' ? inThread?.scanPercent : 0,
     pagesDone: draft?.pagesDone,
     pagesTotal: draft?.pagesTotal,
   }

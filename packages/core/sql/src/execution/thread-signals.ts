@@ -23,6 +23,7 @@ const PHASE = 3
 const STATEMENT = 4
 const STATEMENTS = 5
 const WRITTEN = 6
+const SCANNED = 7
 const PHASES: readonly WritePhase[] = [
   'executing',
   'checking',
@@ -44,6 +45,8 @@ export interface LongWriteProgress {
   readonly statementCount: number
   /** The bytes that were written to scratch files: changed pages, journals and sorts. */
   readonly bytesWritten: number
+  /** How much of a table the running statement has scanned. 0 if it scans none. */
+  readonly scanPercent: number
 }
 
 /** The thread of the reader with this number. */
@@ -104,7 +107,7 @@ export class ThreadSignals {
   /** Shows the progress of this request, until the thread begins another one. */
   beginProgress(thread: number, requestId: number, statementCount: number): void {
     const at = thread * THREAD_FIELDS
-    this.#threads.fill(0, at + WRITE, at + WRITTEN + 1)
+    this.#threads.fill(0, at + WRITE, at + THREAD_FIELDS)
     this.#threads[at + STATEMENTS] = statementCount
     this.#threads[at + WRITE] = requestId
   }
@@ -113,8 +116,9 @@ export class ThreadSignals {
     this.#threads[thread * THREAD_FIELDS + STATEMENT] = index
   }
 
-  setBytesWritten(thread: number, bytes: number): void {
-    this.#threads[thread * THREAD_FIELDS + WRITTEN] = bytes
+  setWorkDone(thread: number, bytesWritten: number, scanPercent: number): void {
+    this.#threads[thread * THREAD_FIELDS + WRITTEN] = bytesWritten
+    this.#threads[thread * THREAD_FIELDS + SCANNED] = scanPercent
   }
 
   /** Any thread may call this. It has no effect unless a write thread has begun the request. */
@@ -132,6 +136,7 @@ export class ThreadSignals {
       statementIndex: this.#threads[at + STATEMENT]!,
       statementCount: this.#threads[at + STATEMENTS]!,
       bytesWritten: this.#threads[at + WRITTEN]!,
+      scanPercent: this.#threads[at + SCANNED]!,
     }
   }
 

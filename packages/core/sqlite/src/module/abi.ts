@@ -166,6 +166,7 @@ export interface Exports {
   ql_overlay_use_file(pageCount: number, keepsPin: number): number
   ql_overlay_discard(): void
   ql_overlay_info(out: Pointer): void
+  ql_overlay_scan_percent(): number
   ql_overlay_encode(onBlank: number, pagesMax: number, entry: Pointer): number
 
   ql_encode(store: Pointer, version: number, flags: number, maxBytes: number, out: Pointer): number

@@ -101,6 +101,11 @@ export class Overlay implements Disposable {
     return { pages: this.#info(0), pageCount: this.#info(1), replaces: this.#info(2) !== 0 }
   }
 
+  /** How much of a table the running statement has scanned. It may be read during a poll. */
+  get scanPercent(): number {
+    return this.#runtime.exports.ql_overlay_scan_percent()
+  }
+
   /** Is `database` if the transaction has ended because it exceeded `pagesMax`. */
   get exceeded(): SizeLimit | undefined {
     return SIZE_LIMITS[this.#info(3)]

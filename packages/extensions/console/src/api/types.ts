@@ -104,6 +104,7 @@ export interface Activity {
   readonly phase: string | null
   readonly statementNumber: number | null
   readonly statementCount: number | null
+  readonly scanPercent: number | null
   readonly bytesWritten: number | null
 }
 

@@ -218,13 +218,14 @@ function State({ of: { kind, state, waitsFor, blockedBy } }: { of: Activity }) {
 }
 
 function Progress({ of }: { of: Activity }) {
-  const { phase, statementNumber, statementCount, bytesWritten, progress } = of
+  const { phase, statementNumber, statementCount, scanPercent, bytesWritten, progress } = of
   if (progress !== null && (phase ?? 'replicating') === 'replicating')
     return <small>replicating {Math.floor(progress * 100)}%</small>
   if (!phase) return null
   const statement = statementNumber ? ` statement ${statementNumber} of ${statementCount}` : ''
+  const scanned = scanPercent ? `, ${scanPercent}% scanned` : ''
   const written = bytesWritten ? `, ${describeBytes(bytesWritten)} written` : ''
-  return <small>{phase + statement + written}</small>
+  return <small>{phase + statement + scanned + written}</small>
 }
 
 function SlowStatements() {

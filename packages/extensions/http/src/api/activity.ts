@@ -34,6 +34,7 @@ export const ActivityList = v.object({
         'The running statement of a long write, from 1 to statementCount.',
       ),
       statementCount: v.nullable(Count),
+      scanPercent: described(v.nullable(Count), 'How much of a table that statement has scanned.'),
       bytesWritten: described(v.nullable(Count), 'What a long write has written to disk so far.'),
       progress: described(
         v.nullable(v.number()),
@@ -71,8 +72,15 @@ export const ACTIVITY_ENDPOINTS = [
         const always = { id, nodeId, kind, state, principal, address, ageMs }
         const share = progress ? progress.pagesDone / progress.pagesTotal : null
         const { migration = null, phase = null, bytesWritten = null } = activity
-        const { statementNumber = null, statementCount = null } = activity
-        const long = { migration, phase, statementNumber, statementCount, bytesWritten }
+        const { statementNumber = null, statementCount = null, scanPercent = null } = activity
+        const long = {
+          migration,
+          phase,
+          statementNumber,
+          statementCount,
+          scanPercent,
+          bytesWritten,
+        }
         return { ...always, waitsFor, blockedBy, database, sql, ...long, progress: share }
       })
       const unanswered = list.unanswered.map(({ nodeId }) => nodeId)

@@ -136,10 +136,10 @@ export class WriteThreadService implements CapacityErrors {
     })
     this.#options = options
     this.#running = running
-    const showBytes = (): void =>
-      running.signals.setBytesWritten(thread, options.scratch.bytesWritten)
+    const showWork = (scanPercent: number = 0): void =>
+      running.signals.setWorkDone(thread, options.scratch.bytesWritten, scanPercent)
     engine.setOnPoll(() => {
-      showBytes()
+      showWork(this.#overlay?.scanPercent)
       return running.isCancelled
     })
     engine.setMayReadDeleted(() => running.mayReadDeleted)
@@ -152,7 +152,7 @@ export class WriteThreadService implements CapacityErrors {
     port.onBatch((batch) => {
       for (const command of batch) {
         const answer = this.#handle(command)
-        showBytes()
+        showWork()
         running.end()
         running.reportTimes()
         port.post({ kind: 'answer', answer }, transferOf(answer))
