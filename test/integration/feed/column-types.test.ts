@@ -228,13 +228,14 @@ test.each([
   const keys: string[] = []
   let batches = 0
   for await (const batch of changes(db, { after: 'snapshot' })) {
-    for (const change of batch.changes) if (change.op === 'insert') keys.push(`${change.after.k}`)
+    for (const change of batch.changes)
+      if (change.op === 'insert') keys.push(`${change.after.k as number}`)
     batches++
     if (batch.consistent) break
   }
   expect(batches).toBeGreaterThan(2)
   const stored = await db.query('select k from t')
-  expect(keys.toSorted()).toEqual(stored.map(({ k }) => `${k}`).toSorted())
+  expect(keys.toSorted()).toEqual(stored.map(({ k }) => `${k as number}`).toSorted())
 })
 
 test('a principal learns only the types of its columns', async () => {

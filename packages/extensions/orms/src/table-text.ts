@@ -24,7 +24,7 @@ export interface ColumnText {
 
 /** A constraint, a default, a collation or the expression of a generated column. */
 export interface Clause {
-  /** Its first keyword after the name, in lower case. */
+  /** The first keyword after the name, in lower case. */
   readonly kind: string
   /** The name after CONSTRAINT, in lower case. */
   readonly name?: string

@@ -46,7 +46,7 @@ export interface FinalSchema {
 }
 
 interface Column {
-  /** Its name and table when the transaction began. Undefined if the transaction has added it. */
+  /** The name and table when the transaction began. Undefined if the transaction has added it. */
   readonly first?: { readonly name: string; readonly object: Traced }
   /** The columns from before the transaction whose data it has. */
   readonly origins: Set<Column>

@@ -84,7 +84,7 @@ class Fts5Writer implements SegmentWriter {
   /** The first rowid of each leaf after that one. */
   readonly #doclistIndex = new ByteWriter()
   #indexedRowid: Int64 = 0
-  /** Their rowids are above those of all leaves. */
+  /** These rowids are above those of all leaves. */
   readonly #doclistIndexRows: ShadowRow[] = []
 
   constructor(hasPositions: boolean) {

@@ -39,7 +39,7 @@ interface UniqueKey {
   readonly index: SchemaObject | undefined
   /** The columns that it has, or that its expressions use. */
   readonly columns: readonly string[]
-  /** Those of them in which a collation or an expression can make different values collide. */
+  /** The key columns in which a collation or an expression can make different values collide. */
   readonly folded: readonly string[]
   /** The columns of its WHERE clause, unless that only leaves out NULLs, which never collide. */
   readonly filter: readonly string[] | undefined
