@@ -247,7 +247,7 @@ const EXAMPLES: Record<string, Example> = {
   'locks for changes()': locking(DOUBLE, 'update t set v = changes()'),
   'locks for a trigger that reads other rows': {
     schema: `create trigger ranked after update of v on t begin
-      update t set u = (select max(u) + 10 from t) where id = new.id; end`,
+      update t set u = (select u + 10 from t where id = 2) where id = new.id; end`,
     ...locking('update t set v = 0 where id = 1'),
     waiting: ['insert into t values (9, 90, 99)'],
   },

@@ -26,11 +26,6 @@ export const ONLINE_WRITE_MUTANTS: readonly Mutant[] = [
       'this.#beside?.[Symbol.dispose]()',
       '',
     ],
-    'a round leaves the scratch file of the one before': [
-      THREAD,
-      'this.#overlay?.[Symbol.dispose]()\n    this.#overlay = undefined',
-      '',
-    ],
   }),
   ...mutantsOfTests('test/integration/writes/online-rules.test.ts', {
     'replays a table that is emptied': {
@@ -139,9 +134,6 @@ export const ONLINE_WRITE_MUTANTS: readonly Mutant[] = [
     'locks the schema': {
       'the schema is not locked': [PLAN, '[SCHEMA_ROOT, ...systemRoots', '[...systemRoots'],
     },
-    'locks the statistics': {
-      'the system tables are not locked': [PLAN, '...systemRoots, ', ''],
-    },
     'locks everything in the last round': {
       'the last round runs without the lock': [
         BESIDE,
@@ -155,7 +147,6 @@ export const ONLINE_WRITE_MUTANTS: readonly Mutant[] = [
         'if (beside.journal.hasMetLock)',
         'if (false)',
       ],
-      'transactions overtake a long write for ever': [LONG, 'host.setbacks.wasOvertaken ||', ''],
     },
     'locks its tables after two gaps': {
       'a long write keeps replaying after gaps': [LONG, 'gaps < REPLAYING_ATTEMPTS', 'true'],

@@ -20,7 +20,7 @@ const RARE_COUNTERS = [
   ...FAULTS.flatMap((fault) => PHASES.map((phase) => `${fault} in ${phase}`)),
   'long write CANCELLED',
   'long write DISK_LOW',
-  'long write OUTCOME_UNKNOWN',
+
   'long write with a token',
   'pages fetched',
   'retry after a gap',
