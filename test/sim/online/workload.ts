@@ -145,9 +145,9 @@ export class Workload {
     const writes = Array.from({ length: random.pick([1, 1, 2]) }, () => smallWrite(random))
     const own = writes.map(({ sql }) => sql)
     if (sender !== 'token' && random.chance(0.01)) own.push(`create table "${name}" (x)`)
-    // A concurrent transaction generates other keys than plain SQLite.
-    if (sender === 'concurrent transaction' && own.some((it) => /^(insert|replace)/.test(it)))
-      return
+    // A concurrent transaction generates other keys than plain SQLite, also in the trigger of `users`.
+    const generatesKeys = own.some((it) => /^(insert|replace|update users)/.test(it))
+    if (sender === 'concurrent transaction' && generatesKeys) return
     const statements = [...own, recordSmall(name)]
     const call = this.#begin(database, name, { statements })
     const failure = await this.#settle(call, () => this.#send(call, sender, database))
