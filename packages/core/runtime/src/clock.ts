@@ -29,7 +29,7 @@ export interface Clock extends Timers {
    * with it.
    */
   wallMs(): number
-  /** The CPU time used by all threads in the process. Not available in simulations. */
+  /** The CPU time used by the calling thread. Not available in simulations. */
   cpuMs?(): number
   /**
    * Runs `callback` at the end of the current turn of the event loop. Work is batched until then.
@@ -45,7 +45,8 @@ export const systemClock: Clock = {
   nowMs: () => performance.now(),
   wallMs: () => Date.now(),
   cpuMs() {
-    const { user, system } = process.cpuUsage()
+    // Other runtimes may lack the function for threads.
+    const { user, system } = (process as Partial<typeof process>).threadCpuUsage?.() ?? process.cpuUsage()
     return (user + system) / 1000
   },
   setTimer: (delayMs, callback) => new SystemTimer(delayMs, callback),

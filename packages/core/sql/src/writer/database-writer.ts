@@ -579,13 +579,13 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
           executeBatch(connection, batch, {
             budget: unsentResults.budgetFor(task, batch.statements[0]),
             temporaryBytesMax: limits.temporaryBytesMax,
-            timer: new RequestTimer(scheduler.clock, running, { ms }),
+            timer: new RequestTimer(shortWrites, running, { ms }),
             readBefore: this.#readBefore,
             running,
             capacity: this.growth,
             seenTables: this.seenTables,
           })
-        const outcome = this.keyOrder.record(() => shortWrites.limit(startedMs, run))
+        const outcome = this.keyOrder.record(() => shortWrites.limit(startedMs, !!this.long, run))
         running.protect()
         const isBlocked = outcome.failed && this.long?.journal?.hasMetLock === true
         const isFinal = !outcome.needsThread && !isBlocked

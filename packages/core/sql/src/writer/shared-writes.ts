@@ -19,6 +19,8 @@ interface SharingHost {
   readonly services: WriterServices
   readonly database: number
   readonly keyOrder: KeyOrder
+  /** The long write that is under way, if any. */
+  readonly long: object | undefined
   readonly seenTables: SeenTables | undefined
   reportExecuted(requestId: number, outcome: WriteOutcome, others: readonly ExecutedAnswer[]): void
   conclude(task: WriterTask, outcome: WriteOutcome): void
@@ -56,7 +58,7 @@ export class SharedWrites {
         seenTables: this.#host.seenTables,
       })
     const { results, failedAt, isLong, stopped } = this.#host.keyOrder.record(() =>
-      shortWrites.limit(startedMs, run),
+      shortWrites.limit(startedMs, !!this.#host.long, run),
     )
     running.end()
     running.statements.endAttempt(failedAt === undefined, scheduler.clock.nowMs() - startedMs)

@@ -117,8 +117,9 @@ export interface EngineBase extends Disposable {
   /**
    * Sets the maximum duration of one call of SQLite, also of a compilation, in milliseconds.
    * Undefined means no limit. The error message mentions `name` as the name of the limit.
+   * A call continues beyond the limit while `hasExtraTime` returns true.
    */
-  setTimeLimit(timeLimitMs: number | undefined, name?: string): void
+  setTimeLimit(timeLimitMs: number | undefined, name?: string, hasExtraTime?: () => boolean): void
   /**
    * Calls `run` with this time limit and this page source, so that no statement blocks the thread for
    * long. One pause of the thread does not count against the limit. `run` may set another limit.
@@ -237,17 +238,18 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
     this.#runtime.exports.ql_set_memory_limit(bytes)
   }
 
-  setTimeLimit(timeLimitMs: number | undefined, name?: string): void {
+  setTimeLimit(timeLimitMs: number | undefined, name?: string, hasExtraTime?: () => boolean): void {
     assert(timeLimitMs === undefined || timeLimitMs > 0, 'a time limit is positive')
     this.#runtime.assertOpen()
     this.#runtime.interrupts.timeLimitMs = timeLimitMs
     this.#runtime.interrupts.timeLimitName = name
+    this.#runtime.interrupts.hasExtraTime = hasExtraTime
   }
 
   withinBudget<T>(budgetMs: number, pages: PageSource | undefined, run: () => T): T {
     const runtime = this.#runtime
     const { interrupts, pageSource } = runtime
-    const { timeLimitMs, timeLimitName } = interrupts
+    const { timeLimitMs, timeLimitName, hasExtraTime } = interrupts
     this.setTimeLimit(budgetMs)
     runtime.pageSource = pages
     interrupts.ignoresLongestPause = true
@@ -258,6 +260,7 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
       interrupts.ignoresLongestPause = false
       interrupts.timeLimitMs = timeLimitMs
       interrupts.timeLimitName = timeLimitName
+      interrupts.hasExtraTime = hasExtraTime
     }
   }
 

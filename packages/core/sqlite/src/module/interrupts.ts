@@ -23,6 +23,8 @@ export class Interrupts {
   onPoll: (() => boolean) | undefined
   timeLimitMs: number | undefined = undefined
   timeLimitName: string | undefined = undefined
+  /** A run that has exceeded its time limit continues while this returns true. */
+  hasExtraTime: (() => boolean) | undefined = undefined
   /**
    * Whether the longest time between two polls is left out of the time of a run. With a limit of a
    * millisecond, a run would otherwise fail whenever the operating system preempts its thread.
@@ -120,6 +122,6 @@ export class Interrupts {
       this.#longestPauseMs = Math.max(this.#longestPauseMs, nowMs - this.#lastPollMs)
     this.#lastPollMs = nowMs
     const elapsedMs = nowMs - this.#startedMs - this.#longestPauseMs
-    return elapsedMs < this.timeLimitMs ? undefined : 'time-limit'
+    return elapsedMs < this.timeLimitMs || this.hasExtraTime?.() ? undefined : 'time-limit'
   }
 }
