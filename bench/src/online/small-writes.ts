@@ -1,8 +1,7 @@
 // Sends small writes from a process of its own, so that an operation's client cannot delay them.
 
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import type { ConnectOptions } from 'quorumlite'
 
 export type WriteTarget =
@@ -25,25 +24,19 @@ export interface Waits {
 }
 
 export class SmallWrites implements AsyncDisposable {
-  readonly #child: ChildProcess
-  readonly #exited: Promise<unknown>
+  readonly #child: Subprocess
 
   constructor(setup: SmallWritesSetup) {
-    this.#child = fork(join(import.meta.dirname, 'small-writes-process.js'))
-    this.#exited = once(this.#child, 'exit')
+    this.#child = Subprocess.fork([join(import.meta.dirname, 'small-writes-process.js')])
     this.#child.send(setup)
   }
 
   /** Waits for the writes that are under way, and describes those that have ended since the last call. */
-  async take(): Promise<Waits> {
-    this.#child.send('take')
-    const answer = await Promise.race([once(this.#child, 'message'), this.#exited.then(() => [])])
-    if (answer.length === 0) throw new Error('the process that sends small writes has exited')
-    return answer[0] as Waits
+  take(): Promise<Waits> {
+    return this.#child.ask('take')
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.#child.kill()
-    await this.#exited
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#child.kill()
   }
 }

@@ -137,14 +137,14 @@ test('reads and other databases continue, long writes to the target wait, and no
   await expectSum(2)
 })
 
-test('parts pause while another database is written', async () => {
+test('parts go one at a time while another database is written', async () => {
   const other = client.database('other')
   const writing = client.execute(INCREMENT)
   await untilParts(leader, 1)
   let writes = 0
   for (; draftsOf(leader)[0]!.sequence < 21; writes++)
     await cluster.run(other.execute('insert into log values (1)'))
-  // Without pauses, each of them waits for four parts or more.
+  // Otherwise each of them waits for four parts or more.
   expect(writes).toBeGreaterThan(8)
   await cluster.run(writing)
   await expectSum(1)

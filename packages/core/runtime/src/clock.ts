@@ -46,7 +46,8 @@ export const systemClock: Clock = {
   wallMs: () => Date.now(),
   cpuMs() {
     // Other runtimes may lack the function for threads.
-    const { user, system } = (process as Partial<typeof process>).threadCpuUsage?.() ?? process.cpuUsage()
+    const { user, system } =
+      (process as Partial<typeof process>).threadCpuUsage?.() ?? process.cpuUsage()
     return (user + system) / 1000
   },
   setTimer: (delayMs, callback) => new SystemTimer(delayMs, callback),

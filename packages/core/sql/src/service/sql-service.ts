@@ -75,6 +75,7 @@ export class SqlService {
   readonly #exports: DatabaseExports
   readonly #threads: ReaderThreads | undefined
   readonly #reads: ReadRouter
+  readonly #shortWrites: ShortWriteTime
   readonly #deficits: Deficits
   readonly #writeThreads: WriteThreads
   readonly #unsentResults: UnsentResults
@@ -161,6 +162,7 @@ export class SqlService {
     })
     this.#memory = memory
 
+    this.#shortWrites = new ShortWriteTime(engine, clock, limits)
     this.#deficits = new Deficits(clock)
     this.#unsentResults = new UnsentResults(limits)
     const start = options.startWriteThread
@@ -183,7 +185,7 @@ export class SqlService {
       pipeline,
       deficits: this.#deficits,
       unsentResults: this.#unsentResults,
-      shortWrites: new ShortWriteTime(engine, clock, limits),
+      shortWrites: this.#shortWrites,
       threads: this.#writeThreads,
       recentCommits: this.#recentCommits,
       overriddenFunctions: options.overriddenFunctions ?? [],
@@ -287,8 +289,10 @@ export class SqlService {
 
   #receive(command: SqlCommand): void {
     this.#snapshots.onCommand()
-    if (command.kind === 'execute' || command.kind === 'query' || command.kind === 'begin')
+    if (command.kind === 'execute' || command.kind === 'query' || command.kind === 'begin') {
       this.#deficits.onRequest(command)
+      this.#shortWrites.onRequest(command.database)
+    }
     if (this.#corruption && command.kind !== 'ping') this.#refuse(command, this.#corruption)
     else this.#handle(command)
   }
@@ -360,7 +364,9 @@ export class SqlService {
       case 'withdrawStream':
         return this.#withdrawStream(command.stream)
       case 'withdrawBlocked':
-        this.#transactions.withdrawBlocked(command.blocked)
+        // A long write may be waiting for a transaction now, but that is not why it has taken long.
+        if (![...databases.all()].some(({ writer }) => writer.long?.isRunning(command.blocked)))
+          this.#transactions.withdrawBlocked(command.blocked)
         for (const { writer } of databases.all()) writer.withdrawBlocked(command.blocked)
         return
       case 'replayAhead':

@@ -5,11 +5,14 @@ import type { NodeLimits } from '@quorumlite/wire'
 /** A thread that waits for a core or a disk still ends its write after this many times the limit. */
 const ELAPSED_RATIO = 4
 /**
- * Beside a long write, the limit is this many times longer. A small write that happens to merge
- * segments of a full-text index would otherwise wait until the long write has ended. So would all
- * later writes to that table, because each of them tries the same merge.
+ * A write that has taken fewer steps than this is no bulk write. It is slow by chance, usually because
+ * it merges segments of a full-text index, and a thread would only repeat that while others wait.
  */
-const BESIDE_LONG_RATIO = 10
+const SMALL_WRITE_STEPS = 100_000
+/** Such a write gets this many times the limit, unless requests for other databases would wait. */
+const SMALL_WRITE_RATIO = 10
+/** The SQL worker counts as shared for this long after requests for different databases. */
+const SHARED_MS = 10_000
 
 /**
  * Limits how long a write may run in the SQL worker before it starts again in a write thread. CPU
@@ -20,8 +23,10 @@ export class ShortWriteTime {
   readonly #engine: Engine
   readonly #clock: Clock
   readonly #limits: NodeLimits
+  #lastDatabase: number | undefined
+  #sharedUntilMs = -Infinity
   /** These describe the last write. */
-  #limitMs = Infinity
+  #smallUntilStep = 0
   #startedMs = 0
   #startedCpuMs = 0
   #cpuReadAtMs = -Infinity
@@ -30,6 +35,12 @@ export class ShortWriteTime {
     this.#engine = engine
     this.#clock = clock
     this.#limits = limits
+  }
+
+  onRequest(database: number): void {
+    if (database !== (this.#lastDatabase ?? database))
+      this.#sharedUntilMs = this.#clock.nowMs() + SHARED_MS
+    this.#lastDatabase = database
   }
 
   /**
@@ -44,15 +55,22 @@ export class ShortWriteTime {
   /** The time that counts against the limit of the running write. */
   nowMs(): number {
     const elapsedMs = this.#elapsedMs
-    if (elapsedMs < this.#limitMs || elapsedMs >= this.#limits.statementTimeLimitMs) return elapsedMs
-    return Math.min(elapsedMs, Math.max(this.#cpuMs, elapsedMs / ELAPSED_RATIO))
+    if (elapsedMs < this.#limitMs || elapsedMs >= this.#limits.statementTimeLimitMs)
+      return elapsedMs
+    const usedMs = Math.min(elapsedMs, Math.max(this.#cpuMs, elapsedMs / ELAPSED_RATIO))
+    return this.#engine.steps < this.#smallUntilStep ? usedMs / SMALL_WRITE_RATIO : usedMs
   }
 
-  /** Calls `run` under the time and step limits of a short write, and passes it the time limit. */
+  /**
+   * Calls `run` under the time and step limits of a short write, and passes it the time limit.
+   * @param isBesideLongWrite if so, a small write gets its extra time in any case, because it could
+   * not move before the long write has ended
+   */
   limit<T>(startedMs: number, isBesideLongWrite: boolean, run: (ms: number) => T): T {
     const engine = this.#engine
     const { shortWriteMs, shortWriteSteps, statementTimeLimitMs } = this.#limits
-    this.#limitMs = shortWriteMs * (isBesideLongWrite ? BESIDE_LONG_RATIO : 1)
+    const mayTakeLonger = isBesideLongWrite || startedMs >= this.#sharedUntilMs
+    this.#smallUntilStep = mayTakeLonger ? engine.steps + SMALL_WRITE_STEPS : 0
     this.#startedMs = startedMs
     // Reading the CPU time is a system call, so a recent reading is used again.
     if (startedMs - this.#cpuReadAtMs >= shortWriteMs / 10) {
@@ -69,6 +87,10 @@ export class ShortWriteTime {
         engine.setStepLimit(undefined)
       }
     }
+  }
+
+  get #limitMs(): number {
+    return this.#limits.shortWriteMs
   }
 
   get #elapsedMs(): number {

@@ -60,7 +60,6 @@ export function createWrites(
     commits,
     members,
     dirtyPages: new DirtyPageBudget(sql, others.checkpointer, limits),
-    clock,
     limits,
     blank,
     onFailure,

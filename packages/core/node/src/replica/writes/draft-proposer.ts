@@ -1,4 +1,3 @@
-import { type Clock, sleep } from '@quorumlite/runtime'
 import type {
   DraftPart,
   DraftWanted,
@@ -32,21 +31,13 @@ export interface DraftProposerOptions {
   readonly commits: CommitProposer
   readonly members: DraftMembers
   readonly dirtyPages: DirtyPageBudget
-  readonly clock: Clock
   readonly limits: NodeLimits
   readonly blank: Started
   readonly onFailure: (cause: unknown) => void
 }
 
-/**
- * While other writes commit, each part of a draft is followed by a pause of this many times
- * the part's duration.
- */
-const PAUSE_RATIO = 2
-/**
- * Limits the pause after a part that took very long, for example because the process was stopped.
- */
-const PAUSE_MS_MAX = 250
+/** After another entry, this many parts expect more of them. */
+const SHARED_PARTS = 8
 
 const NO_BYTES = new Uint8Array(0)
 /** The commit fields for a part of a draft, which answers no request and is not fragmented. */
@@ -145,6 +136,7 @@ class DraftTransfer implements DraftProgress {
    * are applied.
    */
   #others = Infinity
+  #sharedUntilPart = 0
 
   /** @param all the running transfers, which share the disk */
   constructor(options: DraftProposerOptions, wanted: DraftWanted, all: ReadonlySet<DraftProgress>) {
@@ -200,19 +192,15 @@ class DraftTransfer implements DraftProgress {
   }
 
   /**
-   * Slows the draft down while other entries are applied: it then waits until its parts are
-   * applied, and pauses before the next one.
+   * While other entries are applied, only one part is in flight, so that none waits for more. A pause
+   * would not shorten that wait, and would add to the rows that the write has to catch up with.
    */
   async #yieldToOthers(): Promise<void> {
-    const { state, clock } = this.#options
-    const others = state.appliedIndex - this.#applied
-    const isShared = others > this.#others
+    const others = this.#options.state.appliedIndex - this.#applied
+    if (others > this.#others) this.#sharedUntilPart = this.#proposed + SHARED_PARTS
     this.#others = others
-    if (!isShared) return
-    const startMs = clock.nowMs()
-    await this.#until(() => this.#applied === this.#proposed)
-    const pauseMs = Math.min((clock.nowMs() - startMs) * PAUSE_RATIO, PAUSE_MS_MAX)
-    await sleep(clock, pauseMs)
+    if (this.#proposed < this.#sharedUntilPart)
+      await this.#until(() => this.#applied === this.#proposed)
   }
 
   /**

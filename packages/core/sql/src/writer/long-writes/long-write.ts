@@ -116,6 +116,14 @@ export class LongWrite implements ThreadUser, TransactionExecutor {
     return isWithdrawn === true
   }
 
+  /** Whether the request is this write and has a thread, or is the COMMIT of this transaction. */
+  isRunning(requestId: number): boolean {
+    return (
+      requestId === this.#commitId ||
+      (this.#thread !== undefined && requestId === this.task.requestId)
+    )
+  }
+
   /**
    * Called when the caller of a request has stopped waiting. Refuses the request if it is this
    * write, or waits for it.
