@@ -127,7 +127,7 @@ export class ColumnSurvey {
     else if (!this.first.has('not comma')) this.comma.add(comma, text, line)
     if (point && comma && point !== comma)
       this.#note(style === 'plain' && !isQuoted ? 'either bare' : 'either', text, line)
-    if (number.hasPlus) this.#note('plus', text, line)
+    if (number.hasPlus && !currency) this.#note('plus', text, line)
     if ((point ?? comma)![0] === '-') this.#note('negative', text, line)
     if (style !== 'plain' && !/^[1-9]\d*,[1-9]\d*$/.test(text)) this.#note('amount', text, line)
     if (currency && (this.#currency ??= currency) !== currency)

@@ -26,6 +26,8 @@ export interface Sample {
 /** The last two are for quoted fields that follow a space, which would otherwise fall apart. */
 const SEPARATORS = [',', ';', '\t', '|', ', ', '; ']
 const SAMPLE_ROWS = 200
+/** Details such as an account and a period take at most this many rows above a header. */
+const DETAIL_ROWS_MAX = 30
 
 interface Candidate {
   readonly dialect: Dialect
@@ -91,6 +93,10 @@ export const WITHOUT_QUOTES: CsvAnswer = answer(
   { quotes: 'none' },
   'read quotes as ordinary characters',
 )
+
+export function useHeader(line: number): CsvAnswer {
+  return answer({ headerLine: line }, `take the names from line ${line}`)
+}
 
 export function numberedNames(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `column${i + 1}`)
@@ -158,12 +164,7 @@ function findHeader(
   width: number,
   columns: readonly TableColumn[],
 ): CsvRow | CsvQuestion {
-  const usedWidth = Math.max(
-    1,
-    ...rows
-      .filter(({ cells }) => cells.length === width)
-      .map(({ cells }) => cells.findLastIndex((cell) => cell.trim() !== '') + 1),
-  )
+  const usedWidth = Math.max(1, ...rows.filter(({ cells }) => cells.length === width).map(widthOf))
   const index = Math.max(
     0,
     rows.findIndex((row, i) => width === 1 || !isTitle(row, rows[i + 1], usedWidth)),
@@ -176,25 +177,34 @@ function findHeader(
   })
   if (named) return named
   const data = rows.slice(index + 1)
-  const valueColumns = [...header.cells.keys()].filter((i) => hasMostlyValues(data, i))
   const values = header.cells.filter(isNumberOrDate)
   const areYears = values.length > 1 && values.every((cell) => /^(?:19|20)\d\d$/.test(cell.trim()))
-  const hasLabels = valueColumns.some((i) => {
-    const cell = header.cells[i]!.trim()
-    return /\p{L}/u.test(cell) && !isNumberOrDate(cell) && !looksLikeNull(cell)
-  })
-  const useLine = (line: number): CsvAnswer =>
-    answer({ headerLine: line }, `take the names from line ${line}`)
+  const hasLabels = labelsValues(header, data)
   const first = rows[0]!
-  if (values.length > 0 && !areYears && !hasLabels) {
-    const unnamed = { columns: numberedNames(Math.max(width, header.cells.length)) }
-    return ask(
-      header.line,
-      `${shown(header.cells.join(' '))} looks like data, not like column names`,
-      answer(unnamed, 'load it as a row, under these names'),
-      useLine(header.line),
-      index > 0 && useLine(first.line),
-    )
+  const unnamed = answer(
+    { columns: numberedNames(Math.max(width, header.cells.length)) },
+    `load line ${header.line} as a row, under these names`,
+  )
+  const later = findLaterHeader(header, data, values.length > 0 && !areYears)
+  if (later) {
+    // Unlike details, the rows of a table have a column of only numbers or only dates.
+    const above = data.slice(0, data.indexOf(later))
+    const isUniform = (i: number): boolean =>
+      [readNumber, readDate].some((read) => above.every((it) => read(unpadded(it.cells[i] ?? ''))))
+    const isTableAbove = above.length > data.length / 2 && header.cells.some((_, i) => isUniform(i))
+    const answers = [useHeader(later.line), useHeader(header.line), unnamed]
+    if (isTableAbove) answers.unshift(...answers.splice(hasLabels || areYears ? 1 : 2, 1))
+    const problem = `the column names could be in this line or in line ${later.line}`
+    return ask(header.line, problem, ...answers)
+  }
+  if (!areYears && ((values.length > 0 && !hasLabels) || resemblesData(header, data, hasLabels))) {
+    const answers = [unnamed, useHeader(header.line)]
+    // What seemed to be a title is the header if it has only names, and data follows at once.
+    const isFirstHeader =
+      first.cells.length > 1 && header.line === first.line + 1 && !first.cells.some(isNumberOrDate)
+    if (index > 0) answers[isFirstHeader ? 'unshift' : 'push'](useHeader(first.line))
+    const problem = `${shown(header.cells.join(' '))} looks like data, not like column names`
+    return ask(header.line, problem, ...answers)
   }
   // Lines are titles only if an empty line or the types of the columns set the header apart.
   if (index === 0 || header.line > first.line + index || hasLabels || areYears) return header
@@ -202,9 +212,64 @@ function findHeader(
   return ask(
     first.line,
     `the column names could be in this line or in line ${header.line}`,
-    useLine(header.line),
-    isOneColumn ? answer({ separator: 'tab' }, 'read a single column') : useLine(first.line),
+    useHeader(header.line),
+    isOneColumn ? answer({ separator: 'tab' }, 'read a single column') : useHeader(first.line),
   )
+}
+
+/** Finds the widest row that could be the real header, if `header` only begins a list of details. */
+function findLaterHeader(
+  header: CsvRow,
+  data: readonly CsvRow[],
+  hasValues: boolean,
+): CsvRow | undefined {
+  const candidates = data.slice(0, DETAIL_ROWS_MAX).filter((row, i) => {
+    const [previous, next, width] = [data[i - 1] ?? header, data[i + 1], widthOf(row)]
+    if (!next || widthOf(next) > width || next.cells.length < width) return false
+    if (filledCells(row).length <= Math.max(1, width / 2) || row.cells.some(isNumberOrDate))
+      return false
+    if (row.cells.join() === header.cells.join()) return false
+    const isWider = [header, ...data.slice(0, i)].every((it) => widthOf(it) < width)
+    const isApart = row.line > previous.line + previous.cells.join().split('\n').length
+    if (isWider && isApart) return true
+    return (isWider || isApart || hasValues) && labelsValues(row, data.slice(i + 1))
+  })
+  return candidates.sort((a, b) => widthOf(b) - widthOf(a))[0]
+}
+
+/** Whether a word of the row stands above a column of numbers or dates. */
+function labelsValues({ cells }: CsvRow, data: readonly CsvRow[]): boolean {
+  const isWord = (cell: string): boolean =>
+    /\p{L}/u.test(cell) && !isNumberOrDate(cell) && !looksLikeNull(cell.trim())
+  return cells.some((cell, i) => isWord(cell) && hasMostly(data, i, isNumberOrDate))
+}
+
+/** Whether a field of the row has the structure of the fields below it, and is no plain word. */
+function resemblesData({ cells }: CsvRow, data: readonly CsvRow[], hasLabels: boolean): boolean {
+  const structures = cells.map(structureOf)
+  const hasNames =
+    hasLabels ||
+    structures.some((it, i) => !it && hasMostly(data, i, (cell) => structureOf(cell) !== ''))
+  return structures.some((structure, i) => {
+    const cell = cells[i]!.trim()
+    // A range such as 5-11 may name a column of numbers, and the index of a data frame has no name.
+    if (!cell.startsWith('+') && hasMostly(data, i, isNumberOrDate))
+      return i > 0 && !hasLabels && (cell === '' || looksLikeNull(cell))
+    // Names such as `line1` and `user.id` have words too, so another column can settle it.
+    if (!structure || (structure.includes('a') && hasNames)) return false
+    return hasMostly(data, i, (it) => structureOf(it) === structure)
+  })
+}
+
+/** Returns a pattern in which `a` stands for words and `9` for digits, or nothing for plain words. */
+function structureOf(cell: string): string {
+  const text = unpadded(cell).slice(0, 200)
+  if (/\S@\S+\.\S/.test(text)) return '@'
+  if (text.includes('://')) return '://'
+  if (/\d/.test(text) && /^\P{L}+$|^[\da-f-]{16,}$/iu.test(text)) return '9'
+  if (/^\S+[./]\S+$/.test(text)) return 'a.a'
+  if (!/\d/.test(text)) return ''
+  return text.replaceAll(/\p{L}[\p{L}\p{M} .]*/gu, 'a').replaceAll(/\d+/g, '9')
 }
 
 function isTitle(row: CsvRow, next: CsvRow | undefined, width: number): boolean {
@@ -223,11 +288,19 @@ function isTitle(row: CsvRow, next: CsvRow | undefined, width: number): boolean 
   return (isRemark && (isApart || hasValue || first.includes(' '))) || (hasValue && isApart)
 }
 
-function hasMostlyValues(rows: readonly CsvRow[], column: number): boolean {
+function hasMostly(
+  rows: readonly CsvRow[],
+  column: number,
+  test: (cell: string) => boolean,
+): boolean {
   const cells = rows
     .map((row) => row.cells[column]?.trim() ?? '')
     .filter((cell) => cell !== '' && !looksLikeNull(cell))
-  return cells.filter(isNumberOrDate).length > cells.length / 2
+  return cells.filter(test).length > cells.length / 2
+}
+
+function widthOf({ cells }: CsvRow): number {
+  return cells.findLastIndex((cell) => cell.trim() !== '') + 1
 }
 
 function filledCells({ cells }: CsvRow): string[] {

@@ -4,7 +4,7 @@ import type { DecimalMark } from './options.ts'
 
 /**
  * - `plain` is written as a program would write it, and `formatted` as an amount: `$1,234.50`.
- * - `doubtful` may be an amount or something else: `555 123`, `(415)`, `3-`, `PHP 8`.
+ * - `doubtful` may be an amount or something else: `555 123`, `612.345.678`, `(415)`, `3-`, `PHP 8`.
  * - `power` is `2E10`, which is a number only among fractions.
  * - A `code` changes if it is stored as a number: `01067`, `+4930123456`, `12E3`.
  */
@@ -94,7 +94,7 @@ export function readNumber(text: string): NumberText | undefined {
     else if (point === text) style = 'plain'
   } else if (isCode) style = /[.,'’\s]\d\d/.test(body) ? 'formatted' : 'doubtful'
   else if (currency) style = 'formatted'
-  else if (/^(?:\d+\.){3}\d+$/.test(body)) style = 'doubtful'
+  else if (/^(?:\d+\.){3}\d+$/.test(body) || /^(?:\d{3}\.){2}\d{3}$/.test(text)) style = 'doubtful'
   else if (!hasMark && (closing || trailing || match[0].includes(' '))) style = 'doubtful'
   else if (/^[-+]?[\d.]+$/.test(text) && point) style = 'plain'
   return { point, comma, style, currency, hasPlus }

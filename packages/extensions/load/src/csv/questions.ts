@@ -77,8 +77,9 @@ function describe({ line, problem, answers }: CsvQuestion, fileName: string): st
 }
 
 export function namedLines(lines: readonly number[], count: number = lines.length): string {
-  const more = count > lines.length ? ` and ${count - lines.length} more` : ''
-  return `line${count > 1 ? 's' : ''} ${lines.join(', ')}${more}`
+  const listed = lines.slice(0, LISTED_MAX)
+  const more = count > listed.length ? ` and ${count - listed.length} more` : ''
+  return `line${count > 1 ? 's' : ''} ${listed.join(', ')}${more}`
 }
 
 /** Quotes text of the file for a message. */

@@ -1,11 +1,12 @@
 // Asks about rows that may not be data. The answers change which values each column has.
 
 import { MARKS, type MarkSurvey } from './column-survey.ts'
-import { type Layout, numberedNames, WITHOUT_QUOTES } from './find-layout.ts'
+import { type Layout, numberedNames, useHeader, WITHOUT_QUOTES } from './find-layout.ts'
 import type { CsvAnswer, CsvFormatOptions, CsvQuestion } from './options.ts'
 import type { Field } from './plan-columns.ts'
 import { answer, ask, namedLines, shown, skip } from './questions.ts'
 import type { CsvRow } from './row-reader.ts'
+import { isSum } from './sum-rows.ts'
 import type { Lines, Survey } from './survey.ts'
 
 /** Returns the questions about the syntax of the file, and about the length of its rows. */
@@ -27,7 +28,8 @@ export function askAboutShape(
   for (const lines of [notes, short].filter(({ count }) => count > 0)) {
     const [line] = lines.listed as [number]
     const answers = [answer({ shortRows: true }, 'leave the other fields empty')]
-    const areNotes = survey.lastFullLine > 0 && (lines === notes || line > survey.lastFullLine)
+    const areFew = notes.count + short.count <= survey.fullRows
+    const areNotes = areFew && (lines === notes || line > survey.lastFullLine)
     if (lines.isComplete) answers[areNotes ? 'unshift' : 'push'](skip(lines.listed))
     questions.push(ask(line, aboutLength(lines), ...answers))
   }
@@ -41,9 +43,13 @@ export function askAboutShape(
     if (survey.lastFullLine === 0 && all.length === names.length + 1)
       answers.unshift(widen([all[0]!, ...written], 'add a column at the start'))
     if (options.columns) answers.length = 0
-    if (long.isComplete) answers[survey.lastFullLine > 0 ? 'unshift' : 'push'](skip(long.listed))
+    // The first answer must not leave out the bulk of the file.
+    if (long.isComplete && long.count < survey.fullRows) answers.unshift(skip(long.listed))
+    else if (long.isComplete && answers.length > 0) answers.push(skip(long.listed))
+    const [line] = long.listed as [number]
+    if (!options.columns && line > survey.lastFullLine) answers.push(useHeader(line))
     const problem = `${aboutLength(long)}. A value with ${shown(dialect.separator)} needs quotes`
-    questions.push(ask(long.listed[0]!, problem, ...answers))
+    questions.push(ask(line, problem, ...answers))
   }
   if (repeatedHeaders.count > 0) {
     const { listed } = repeatedHeaders
@@ -76,8 +82,10 @@ export function askAboutEdges(
   const { keepLines = [], exact } = options
   if (!last || exact) return []
   const questions: CsvQuestion[] = []
-  const isTotal = !keepLines.includes(last.line) && equalsSums(last, survey)
-  for (const edge of isTotal ? [head] : [head, tail]) {
+  const isTotal = equalsSums(last, survey)
+  const sums = (isTotal ? [last.line] : survey.sums.lines).filter((it) => !keepLines.includes(it))
+  const endsWithSum = sums.includes(last.line)
+  for (const edge of endsWithSum ? [head] : [head, tail]) {
     if (!edge.isComplete || survey.columns.length < 2) continue
     // Such rows would be the only reason to keep a column of numbers or dates as text.
     const [stray] = fields.flatMap(({ name, survey: { strays, strayCount, lastLine }, isText }) => {
@@ -90,30 +98,37 @@ export function askAboutEdges(
     })
     if (!stray) continue
     const { line, text, name } = stray
+    const answers = [
+      skip(edge.listed),
+      answer({ keepLines: edge.listed }, `load ${namedLines(edge.listed)}`),
+    ]
+    // Units follow a header, and are more than digits and signs.
+    const hasHeader = !options.columns || options.headerLine !== undefined
+    if (edge === head && (!hasHeader || /^\P{L}*\d\P{L}*$/u.test(text))) answers.reverse()
     questions.push(
       ask(
         line,
         `${shown(text)} is ${edge === head ? 'above' : 'below'} the values of column ${shown(name)}, like a unit or a note`,
-        skip(edge.listed),
-        answer({ keepLines: edge.listed }, `load ${namedLines(edge.listed)}`),
-        edge === head && answer({ headerLine: line }, 'take the column names from it'),
+        ...answers,
+        edge === head && useHeader(edge.listed.at(-1)!),
       ),
     )
   }
-  if (!isTotal) return questions
-  const lines = [last.line, ...(tail.isComplete ? tail.listed : [])]
+  if (sums.length === 0) return questions
+  const lines = [...sums, ...(endsWithSum && tail.isComplete ? tail.listed : [])]
   const keep = answer({ keepLines: lines }, `load ${namedLines(lines)}`)
-  const problem = `${shown(last.cells.join(' ').trim())} has the sums of the rows above it`
-  return [...questions, ask(last.line, problem, skip(lines), keep)]
+  const problem = isTotal
+    ? `${shown(last.cells.join(' ').trim())} has the sums of the rows above it`
+    : `the numbers in ${namedLines(sums)} are sums or averages of other rows`
+  return [...questions, ask(sums[0]!, problem, skip(lines), keep)]
 }
 
-function equalsSums(row: CsvRow, { columns, firstValueRow }: Survey): boolean {
-  const hasGap = row.cells.some((cell, i) => cell.trim() === '' && firstValueRow!.cells[i]?.trim())
-  const summandsIfTotal = ({ sum, last, summands }: MarkSurvey): number => {
-    // A total may have been computed before its summands were rounded.
-    const tolerance = (summands > 3 ? 1e-3 : 1e-9) * Math.abs(last)
-    return last !== 0 && Math.abs(sum - 2 * last) <= tolerance ? summands - 1 : 0
-  }
+/** The last row is the usual place of a total, so it needs less evidence than `SumRows` does. */
+function equalsSums(row: CsvRow, survey: Survey): boolean {
+  const { columns } = survey
+  const hasGap = survey.hasGap(row)
+  const summandsIfTotal = ({ sum, last, summands }: MarkSurvey): number =>
+    last !== 0 && isSum(last, sum - last, summands - 1) ? summands - 1 : 0
   const counts = columns.flatMap((column, i) => {
     const marks = MARKS.filter((mark) => !column.first.has(`not ${mark}`))
     const isZero = marks.every((mark) => column[mark].last === 0)
@@ -126,6 +141,5 @@ function equalsSums(row: CsvRow, { columns, firstValueRow }: Survey): boolean {
   // to agree if fewer values add up, or if the row is complete and has a date, as a sale has.
   const most = Math.max(0, ...counts)
   const agree = counts.filter(Boolean).length > counts.length / 2
-  const isDated = columns.some(({ dates, lastLine }) => dates > 0 && lastLine === row.line)
-  return agree ? most >= 2 || hasGap : most >= 3 && (hasGap || !isDated)
+  return agree ? most >= 2 || hasGap : most >= 3 && (hasGap || !survey.isDated(row))
 }

@@ -5,6 +5,7 @@ import type { Layout } from './find-layout.ts'
 import type { CsvFormatOptions } from './options.ts'
 import { LISTED_MAX } from './questions.ts'
 import { type CsvRow, isEmptyRow } from './row-reader.ts'
+import { SumRows } from './sum-rows.ts'
 
 /** Counts rows, and remembers the first ones. */
 export class Lines {
@@ -36,7 +37,9 @@ export class Survey {
   readonly long: Lines = new Lines()
   readonly repeatedHeaders: Lines = new Lines()
   fieldsMax = 0
+  fullRows = 0
   lastFullLine = 0
+  readonly sums: SumRows
   /** The first and the last row that have a number or a date, and the rows around them. */
   firstValueRow: CsvRow | undefined
   lastValueRow: CsvRow | undefined
@@ -64,6 +67,7 @@ export class Survey {
     this.#mayBeExact = layout.hasExactHeader && options.exact === undefined && !options.apostrophes
     const nulls = new Set([options.null ?? []].flat())
     this.columns = layout.names.map(() => new ColumnSurvey(nulls))
+    this.sums = new SumRows(this.columns)
     this.exactTypes = options.exact ? layout.names.map(() => new Set()) : []
   }
 
@@ -79,22 +83,35 @@ export class Survey {
       this.#checkSwallowing(row)
     if (this.#mayBeExact) this.#checkExact(row)
     if (!this.#hasShapeOfData(row)) return
-    let hasValue = false
+    this.fullRows++
+    let values = 0
     for (let i = 0; i < columns.length && i < cells.length; i++) {
       const column = columns[i]!
       const cell = cells[i]!
       const isQuoted = quoted?.[i] === true
-      if (!column.isText && column.add(cell, isQuoted, line)) hasValue = true
+      if (!column.isText && column.add(cell, isQuoted, line)) values++
       if (!isQuoted) this.hasBareField = true
       if (this.#options.exact) this.exactTypes[i]!.add(exactValue(cell, isQuoted).type)
       else if (!this.escaped && cell.includes("'") && removeApostrophes(cell) !== cell)
         this.escaped = toExample(cell, line)
     }
-    if (hasValue) {
+    if (values > 0) {
       this.firstValueRow ??= row
       this.lastValueRow = row
+      // A row of sums has a label or a gap. A complete row with a date is a record.
+      this.sums.add(line, values < columns.length && (!this.isDated(row) || this.hasGap(row)))
       if (this.tail.count > 0) this.tail = new Lines()
     } else (this.firstValueRow ? this.tail : this.head).add(row)
+  }
+
+  /** For the latest row with values. */
+  isDated({ line }: CsvRow): boolean {
+    return this.columns.some(({ dates, lastLine }) => dates > 0 && lastLine === line)
+  }
+
+  /** Whether the row lacks a field that the first row with values has. */
+  hasGap({ cells }: CsvRow): boolean {
+    return cells.some((cell, i) => cell.trim() === '' && this.firstValueRow!.cells[i]?.trim())
   }
 
   #hasShapeOfData(row: CsvRow): boolean {
