@@ -62,6 +62,8 @@ export class PostgresServer implements AsyncDisposable {
       'listen_addresses=127.0.0.1',
       `port=${address.split(':')[1]}`,
       'unix_socket_directories=',
+      // Nothing reads the log while `psql` runs, so logged errors could fill the pipe and stop the server.
+      'log_min_messages=log',
       ...settings,
     ]
     const command = [postgresProgram('postgres'), '-D', 'data', ...all.flatMap((it) => ['-c', it])]
