@@ -30,4 +30,5 @@
 #include "sql/typing/comparisons.h"
 #include "sql/typing/operations.h"
 #include "sql/typing/walk.h"
+#include "sql/typing/unique-indexes.h"
 #include "sql/column-types-internals.h"

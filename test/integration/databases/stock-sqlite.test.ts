@@ -70,6 +70,19 @@ test.each([
   expect([...(await db.query('pragma integrity_check'))]).toEqual([{ integrity_check: 'ok' }])
 })
 
+test('a stored schema loads although creating it would be refused', async () => {
+  const path = join(directoryForTest('stock-sqlite'), 'foreign.db')
+  {
+    using file = new DatabaseSync(path)
+    file.exec(`create table t (a text constraint "type decmal(10,2)", n text constraint "type decimal" unique);
+      create unique index large on t (a) where n > 50; insert into t values ('x', '1.0')`)
+  }
+  const db = await create('select 1')
+  await node.ql.client.importDatabase(db.name, await readDatabaseFile(path), { replace: true })
+  await db.execute('alter table t rename column a to b; alter table t add column c')
+  expect([...(await db.query('select b from t where n = 1'))]).toEqual([{ b: 'x' }])
+})
+
 test('a dump works in other builds, and restores the same schema', async () => {
   const { db } = node.ql
   await db.execute(INDEXED)

@@ -216,7 +216,7 @@ test('changesets apply to node:sqlite', async () => {
 })
 
 test.each([
-  ['text constraint "type decimal"', 'i * 1.25'],
+  ['text constraint "type decimal(9,2)"', 'i * 1.25'],
   ['text constraint "type decimal" collate decimal', 'i * 1.25'],
   ['real constraint "type decimal(9,2)"', 'i * 0.01'],
   ['text constraint "type timestamptz(3)"', "datetime(0, 'unixepoch', i || ' hours')"],

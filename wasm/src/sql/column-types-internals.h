@@ -54,20 +54,46 @@ void ql_register_type_functions(void) {
 
 /* ---- Declarations */
 
+static Token next_token(const char **at, int *kind) {
+  Token token;
+  do {
+    token = (Token){*at, **at ? (unsigned)sqlite3GetToken((const u8 *)*at, kind) : 0};
+    *at += token.n;
+    if (token.n == 0) *kind = TK_SEMI;
+  } while (*kind == TK_SPACE || *kind == TK_COMMENT);
+  return token;
+}
+
 static void give_type(Parse *parse, Table *table, Column *column, ql_type type) {
   column->qlType = type;
   table->qlHasTypes = parse->db->qlHasTypes = 1;
   parse->types.is_used = 1;
 }
 
+static int is_new_definition(const Parse *parse) { return !is_stored_schema(parse) && !is_renaming(parse); }
+
+/* Whether the text after "type " is meant as a type, and not as the name of the constraint that follows. */
+static int is_meant_as_type(const char *name, const Token *token) {
+  const char *at = token->z + token->n, *parenthesis = strchr(name, '(');
+  int next;
+  next_token(&at, &next);
+  if (next == TK_COMMA || next == TK_RP || next == TK_SEMI || next == TK_CONSTRAINT) return 1;
+  if (parenthesis && parenthesis == name + strcspn(name, " (") && sqlite3Isdigit(parenthesis[1])) return 1;
+  return next != TK_CHECK && is_listed(name, "numeric datetime timetz interval");
+}
+
 /* Returns QL_VALID_TYPE only if the column can get the type. A stored schema loads in any case. */
-static int read_declaration(Parse *parse, const Column *column, const char *name, ql_type *type) {
+static int read_declaration(Parse *parse, const Column *column, const char *name, int must_be_type, ql_type *type) {
   char affinity = column->affinity;
   int storage = affinity == SQLITE_AFF_TEXT ? QL_AS_TEXT : affinity == SQLITE_AFF_REAL ? QL_AS_REAL : affinity == SQLITE_AFF_INTEGER ? QL_AS_INTEGER : -1;
   int found = ql_parse_type(name, storage, type);
   int has_type = ql_is_typed(column->qlType) && !column->qlType.is_lenient;
+  int is_label = storage == QL_AS_INTEGER && sqlite3StrICmp(name, "boolean") == 0;
+  if (found == QL_NO_TYPE && must_be_type && !is_label && is_new_definition(parse))
+    sqlite3ErrorMsg(parse, "column %s cannot have the type %s" QL_HINT "Write decimal, decimal(p,s), money(p,s), timestamptz, timestamp, date or time, "
+                    "or boolean for an INTEGER column", column->zCnName, name);
   if (found == QL_NO_TYPE || (found == QL_VALID_TYPE && !has_type)) return found;
-  if (!is_stored_schema(parse) && !is_renaming(parse))
+  if (is_new_definition(parse))
     sqlite3ErrorMsg(parse, "column %s cannot have the type %s" QL_HINT "%s", column->zCnName, name,
                     has_type                   ? "Rebuild the table to change the type that the column has"
                     : type->kind == QL_DECIMAL ? "Declare it as TEXT, as REAL for at most 15 digits, or as INTEGER for at most 18 digits and no fraction"
@@ -83,7 +109,8 @@ void ql_declare_type(Parse *parse) {
   char *name = sqlite3NameFromToken(parse->db, &parse->u1.cr.constraintName);
   Column *column = &table->aCol[table->nCol - 1];
   ql_type type;
-  if (has_type_prefix(name) && read_declaration(parse, column, name + TYPE_PREFIX_BYTES, &type) == QL_VALID_TYPE) {
+  const char *rest = has_type_prefix(name) ? name + TYPE_PREFIX_BYTES : 0;
+  if (rest && read_declaration(parse, column, rest, is_meant_as_type(rest, &parse->u1.cr.constraintName), &type) == QL_VALID_TYPE) {
     give_type(parse, table, column, type);
     /* A CHECK constraint that follows would get this name. */
     parse->u1.cr.constraintName.n = 0;
@@ -110,12 +137,21 @@ void ql_declare_added_type(Parse *parse, Table *table, const Token *token, const
   }
   Column *column = &table->aCol[index];
   ql_type type;
-  if (last && read_declaration(parse, column, last, &type) == QL_VALID_TYPE && !is_trial) {
+  int is_valid = last && read_declaration(parse, column, last, 1, &type) == QL_VALID_TYPE;
+  if (is_valid && is_trial && !has_decimal_collation(column)) {
+    check_keys_of_column(parse, table, index, type);
+  } else if (is_valid && !is_trial) {
     type.is_lenient = 1;
     if (type.kind == QL_DECIMAL && column->qlType.form == QL_AS_SQLITE_TEXT) type.form = QL_AS_SQLITE_TEXT;
     give_type(parse, table, column, type);
   }
   sqlite3DbFree(parse->db, name);
+}
+
+void ql_check_keys(Parse *parse, const Table *table) {
+  for (int i = 0; table->qlHasTypes && i < table->nCol && is_new_definition(parse); i++) {
+    if (!table->aCol[i].qlType.is_lenient) check_keys_of_column(parse, table, i, table->aCol[i].qlType);
+  }
 }
 
 /* Generated columns would get other values than their indexes have. */
@@ -144,6 +180,7 @@ void ql_check_added_default(Parse *parse, const char *schema, const char *table,
 ** of SQLite would take it to be in the order of the text. */
 char *ql_collate_index(Parse *parse, Index *index, const ExprList *terms, const Token *name, char *statement) {
   if (!statement || !terms || !index->pTable->qlHasTypes || is_stored_schema(parse)) return statement;
+  if (IsUniqueIndex(index)) check_unique_index(parse, terms, index->pPartIdxWhere);
   const char *start = strstr(statement, " INDEX ");
   int shift = (int)(start - statement) + 7 - (int)(name->z - parse->zTail);
   for (int i = index->nKeyCol - 1; i >= 0 && statement; i--) {
@@ -186,16 +223,6 @@ void ql_type_subquery_columns(Table *table, const Select *select) {
 }
 
 /* ---- Assignments */
-
-static Token next_token(const char **at, int *kind) {
-  Token token;
-  do {
-    token = (Token){*at, **at ? (unsigned)sqlite3GetToken((const u8 *)*at, kind) : 0};
-    *at += token.n;
-    if (token.n == 0) *kind = TK_SEMI;
-  } while (*kind == TK_SPACE || *kind == TK_COMMENT);
-  return token;
-}
 
 /* The parser has not passed on the table of an INSERT yet when it reaches the values. */
 static int inserts_into_ordinary_table(Parse *parse) {
@@ -266,10 +293,20 @@ void ql_assign(Parse *parse, const Column *column, Expr *value) {
   value->qlType.is_assignment = 1;
 }
 
+/* An ordinary TEXT column gets all digits of a decimal. The mark has no effect on any other value. */
+static void assign_value(Parse *parse, const Column *column, Expr *value) {
+  if (ql_is_typed(column->qlType)) {
+    ql_assign(parse, column, value);
+  } else if (value && column->affinity == SQLITE_AFF_TEXT && value->op != TK_STRING && value->op != TK_VARIABLE && value->op != TK_NULL &&
+             !parse->nested && !is_renaming(parse) && push_down(parse, value, TK_UPLUS)) {
+    value->qlType.is_assignment = 1;
+  }
+}
+
 void ql_assign_changes(Parse *parse, const Table *table, ExprList *changes) {
-  for (int i = 0; table->qlHasTypes && i < changes->nExpr; i++) {
+  for (int i = 0; parse->db->qlHasTypes && i < changes->nExpr; i++) {
     int index = sqlite3ColumnIndex((Table *)table, changes->a[i].zEName);
-    if (index >= 0) ql_assign(parse, &table->aCol[index], changes->a[i].pExpr);
+    if (index >= 0) assign_value(parse, &table->aCol[index], changes->a[i].pExpr);
   }
 }
 
@@ -316,9 +353,9 @@ void ql_note_results(Parse *parse, const Select *select) {
 void ql_assign_inserted(Parse *parse, const Table *table, const IdList *columns, ExprList *values, Select *select) {
   int next = 0;
   parse->types.result_count = 0;
-  for (int i = 0; values && table->qlHasTypes && i < values->nExpr; i++) {
+  for (int i = 0; values && parse->db->qlHasTypes && i < values->nExpr; i++) {
     const Column *column = inserted_column(table, columns, i, &next);
-    if (column) ql_assign(parse, column, values->a[i].pExpr);
+    if (column) assign_value(parse, column, values->a[i].pExpr);
   }
   if (!select || !parse->db->qlHasTypes) return;
   sqlite3SelectPrep(parse, select, 0);
@@ -369,6 +406,7 @@ void ql_code_inserted(Parse *parse, const Table *table, const IdList *columns, i
     const Column *column = inserted_column(table, columns, i, &next);
     ql_type from = i < parse->types.result_count ? parse->types.results[i] : (ql_type){.kind = QL_UNKNOWN};
     if (column && ql_is_typed(column->qlType)) code_conversion(parse, first_register + i, from, column->qlType, QL_TO_STORE, column->zCnName);
+    else if (column && column->affinity == SQLITE_AFF_TEXT && loses_digits_as_text(from)) code_conversion(parse, first_register + i, from, from, QL_TO_SPELL, 0);
     else code_release(parse, first_register + i, from);
   }
 }

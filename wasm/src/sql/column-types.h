@@ -5,7 +5,7 @@
 ** expression gets a type, and operations on typed expressions become calls of the functions in
 ** src/types (typing/walk.h). A comparison leaves the column as it is and converts the other side,
 ** so indexes apply. The expressions of an index are never rewritten: other builds of SQLite have to
-** compute the same keys. */
+** compute the same keys (typing/unique-indexes.h). */
 #ifndef QL_COLUMN_TYPES_H
 #define QL_COLUMN_TYPES_H
 
@@ -40,7 +40,7 @@ typedef struct {
   unsigned is_lenient : 1;
   /* The rest is only for expressions. */
   unsigned needs_collation : 1; /* a decimal in text, for which SQLite would not find the collation */
-  unsigned is_assignment : 1;   /* a unary plus, whose operand is to be stored in a column of this type */
+  unsigned is_assignment : 1;   /* a unary plus, whose operand is to be stored in a column of this type, or else in a TEXT column */
   unsigned is_done : 1;
 } ql_type;
 
@@ -135,6 +135,7 @@ void ql_declare_collation(struct Parse *parse, const char *collation);
 /* For CONSTRAINT name CHECK (check). With `is_trial`, the declaration is only validated. */
 void ql_declare_added_type(struct Parse *parse, struct Table *table, const struct Token *name, const struct Expr *check,
                            int is_trial);
+void ql_check_keys(struct Parse *parse, const struct Table *table);
 int ql_refuse_to_drop_type(struct Parse *parse, const struct Token *name);
 void ql_check_added_default(struct Parse *parse, const char *schema, const char *table, const struct Column *column,
                             const struct Expr *value);

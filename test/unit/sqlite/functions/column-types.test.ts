@@ -133,6 +133,29 @@ test.each([
   ["SELECT at LIKE '2027%' FROM orders", /match a pattern/],
   ['SELECT avg(ms) FROM orders', /apply avg\(\)/],
   ['SELECT sqrt(price) FROM orders', /cast\(x as real\)/],
+  ["SELECT printf('%.2f', price * 0.5) FROM orders", /cast\(round\(x, 2\) as text\)/],
+  ["SELECT format('%s: 100%% of %,.2f', id, exact) FROM orders", /use this format/],
+  ["SELECT printf('%.1f', price) FROM orders", /use this format/],
+  ["SELECT printf('%*d', 5, price) FROM orders", /use this format/],
+  ["SELECT * FROM orders WHERE strftime('%Y', at) = 2027", /cast\(strftime/],
+  ["SELECT * FROM orders WHERE 6 > strftime('%m', ms)", /cast\(strftime/],
+  ["SELECT * FROM orders WHERE strftime('%w', day) IN (0, 6)", /cast\(strftime/],
+  ['CREATE TABLE t (a TEXT CONSTRAINT "type numeric(10,2)" CHECK (a > 0))', /Write decimal/],
+  ['CREATE TABLE t (a TEXT CONSTRAINT "type numeric" NOT NULL)', /Write decimal/],
+  ['CREATE TABLE t (a TEXT CONSTRAINT "type decmal(10,2)" NOT NULL)', /Write decimal/],
+  ['CREATE TABLE t (a TEXT NOT NULL CONSTRAINT "type timestmp", b)', /Write decimal/],
+  ['ALTER TABLE orders ADD b TEXT CONSTRAINT "type boolean"', /INTEGER column/],
+  ['ALTER TABLE orders ADD CONSTRAINT "id type decmal" CHECK (id IS id)', /Write decimal/],
+  ['CREATE TABLE t (a TEXT CONSTRAINT "type decimal" UNIQUE)', /COLLATE decimal/],
+  [
+    'CREATE TABLE t (a TEXT PRIMARY KEY CONSTRAINT "type decimal") WITHOUT ROWID',
+    /COLLATE decimal/,
+  ],
+  ['CREATE TABLE t (a TEXT CONSTRAINT "type decimal", b, UNIQUE (b, a))', /COLLATE decimal/],
+  [
+    'CREATE TABLE t (a TEXT UNIQUE); ALTER TABLE t ADD CONSTRAINT "a type decimal" CHECK (a IS a)',
+    /COLLATE decimal/,
+  ],
   ['SELECT at > price FROM orders', /use a decimal value as a timestamptz/],
   ['SELECT * FROM orders WHERE at > 1800000000', /invalid timestamptz/],
   ['SELECT * FROM orders WHERE ms > current_timestamp - 1', /calculate with a timestamptz/],
@@ -150,6 +173,123 @@ test.each([
 ])('refuses %s', async (sql, message) => {
   using database = await open(ORDERS)
   expect(() => database.writer.exec(sql)).toThrow(message)
+})
+
+test('decimals become text with their digits, and parts of times compare as integers', async () => {
+  using database =
+    await open(`${ORDERS}; CREATE TABLE notes (id INTEGER PRIMARY KEY, s TEXT, other);
+    INSERT INTO notes SELECT 1, price, price FROM orders WHERE id = 2;
+    INSERT INTO notes VALUES (2, (SELECT price * 2 FROM orders WHERE id = 2), 0), (4, NULL, 0), (5, NULL, 0);
+    INSERT INTO notes VALUES (3, 0.10, 0); INSERT INTO notes VALUES (6, (SELECT price * 3 FROM orders WHERE id = 2), 0);
+    UPDATE notes SET s = price FROM orders WHERE orders.id = 2 AND notes.id = 4;
+    UPDATE notes SET (s, other) = (SELECT price * 5, price * 5 FROM orders WHERE id = 2) WHERE id = 5;
+    ALTER TABLE orders ADD s TEXT; UPDATE orders SET s = price`)
+  const { writer } = database
+  expect(column(writer, 'SELECT s FROM notes').join(' ')).toBe('0.10 0.20 0.1 0.10 0.50 0.30')
+  expect(column(writer, 'SELECT other FROM notes')).toEqual([0.1, 0, 0, 0, 0.5, 0])
+  expect(
+    rows(
+      writer,
+      `SELECT s, printf('%d%% %6.2f %s', id, price, exact), cast(round(price * 0.05, 2) AS text) FROM orders
+       WHERE cast(strftime('%Y', ms) AS integer) = 1970 AND strftime('%Y', at) = '2027'`,
+    ),
+  ).toEqual([['0.10', '2%   0.10 12345678901234567.89', '0.01']])
+})
+
+test('other assignments to TEXT columns are as in SQLite, also beside typed columns', async () => {
+  const script = `CREATE TABLE plain (id INTEGER PRIMARY KEY, a TEXT UNIQUE, b TEXT);
+    CREATE TABLE child (a TEXT REFERENCES plain (a) ON UPDATE CASCADE, b TEXT); PRAGMA foreign_keys = ON;
+    CREATE TRIGGER copy AFTER UPDATE ON plain BEGIN UPDATE child SET (b) = (SELECT new.b || old.b); END;
+    INSERT INTO plain VALUES (1, 1.50, true); INSERT INTO child VALUES (0.5 * 3, -1);
+    INSERT INTO plain VALUES (1, 2, 3) ON CONFLICT DO UPDATE SET (a, b) = (SELECT excluded.a + 1, b || 'x');
+    UPDATE plain SET (a, b) = (SELECT o.id * 0.10, b || a) FROM (SELECT id FROM orders) o WHERE o.id = plain.id`
+  const query = 'SELECT plain.a, plain.b, child.a AS c, child.b AS d FROM plain, child'
+  using database = await open(`${ORDERS}; ${script}`)
+  using stock = new DatabaseSync(':memory:')
+  stock.exec(`CREATE TABLE orders (id); INSERT INTO orders VALUES (1); ${script}`)
+  expect(rows(database.writer, query)).toEqual(stock.prepare(query).all().map(Object.values))
+})
+
+const KEYS = `CREATE TABLE t (id INTEGER, n TEXT CONSTRAINT "type decimal", s TEXT CONSTRAINT "type decimal(20,4)",
+  c TEXT CONSTRAINT "type decimal" COLLATE decimal, r REAL CONSTRAINT "type decimal(9,2)",
+  at TEXT CONSTRAINT "type timestamp", ms INTEGER CONSTRAINT "type timestamp epoch-ms")`
+const KEY_ROWS = ['0', '0.0', '0.1', '9', '50', '100', '100.00', null].flatMap((number) =>
+  ['2027-01-31 08:00', '2027-01-31 12:00', '2028-02-01', null].map((time) => [
+    ...Array.from({ length: 4 }, () => number),
+    time,
+    time,
+  ]),
+)
+
+test('a unique index is refused, or admits the rows that a query tells apart', async () => {
+  using database = await open(KEYS)
+  const { writer } = database
+  const refused = [
+    'n > 50',
+    's = 0',
+    "s IN ('0', '9')",
+    'r + 0.2 = 0.3',
+    'coalesce(c, 0) > 50',
+    'n',
+    "at >= '2027-01-31 12:00'",
+    "ms < '2028-01-01'",
+    "strftime('%Y', at) = 2027",
+    'at = ms',
+    "datetime(at) > '2027-01-31T09:00:00.000000'",
+    "cast(at AS text) > '2027-01-31 09'",
+  ]
+    .map((it) => ['id', it])
+    .concat(["coalesce(n, '0')", 'n COLLATE binary', 'c + 0', 'date(ms)'].map((it) => [it, '1']))
+  const accepted = [
+    'n COLLATE decimal > 50',
+    's COLLATE decimal = 0',
+    'c BETWEEN 0.1 AND 50',
+    '9 < c',
+    'r IN (0.1, 9)',
+    'at IS NULL AND n NOT NULL',
+    "at >= '2027-01-31T12:00:00.000000'",
+    'ms > 1801390000000',
+    "date(at) = '2027-01-31'",
+    'cast(n AS real) > 50',
+    'c = n',
+  ]
+    .map((it) => ['id', it])
+    .concat(
+      ['n', 's', 'date(at)', "coalesce(at, 'infinity')", "coalesce(n, '0') COLLATE decimal"].map(
+        (it) => [it, '1'],
+      ),
+    )
+  for (const [key, condition] of refused)
+    expect(
+      () => writer.exec(`CREATE UNIQUE INDEX i ON t (${key}) WHERE ${condition}`),
+      `${key} ${condition}`,
+    ).toThrow(/cannot .* Hint: /)
+  const fill = (): void => {
+    for (const row of KEY_ROWS)
+      writer.cached('INSERT OR IGNORE INTO t VALUES (1, ?, ?, ?, ?, ?, ?)').all(row)
+  }
+  for (const [key, condition] of accepted) {
+    fill()
+    const repeated = value(
+      writer,
+      `SELECT count(${key}) - count(DISTINCT ${key}) FROM t WHERE ${condition}`,
+    )
+    writer.exec(`DELETE FROM t; CREATE UNIQUE INDEX i ON t (${key}) WHERE ${condition}`)
+    fill()
+    const ignored = KEY_ROWS.length - Number(value(writer, 'SELECT count(*) FROM t'))
+    expect(ignored, `${key} ${condition}`).toBe(repeated)
+    writer.exec('DROP INDEX i; DELETE FROM t')
+  }
+})
+
+test('constraints keep their names, and earlier columns their unique indexes', async () => {
+  using database = await open(`
+    CREATE TABLE t (type TEXT CONSTRAINT "type required" NOT NULL CONSTRAINT "type is valid" CHECK (type <> ''),
+      n CONSTRAINT "type numeric" CHECK (n > 0), b INT CONSTRAINT "type boolean", c TEXT COLLATE decimal UNIQUE, at TEXT);
+    ALTER TABLE t ADD CONSTRAINT "c type decimal" CHECK (c IS c);
+    ALTER TABLE t ADD CONSTRAINT "at type date" CHECK (at IS at);
+    CREATE UNIQUE INDEX i ON t (c + 0) WHERE at > '2027'`)
+  expect(() => database.writer.exec("INSERT INTO t (type) VALUES ('')")).toThrow(/type is valid/)
 })
 
 test('a column that only has the collation calculates exactly, and returns numbers', async () => {

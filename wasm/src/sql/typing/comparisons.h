@@ -65,6 +65,16 @@ static void make_comparable(typing *t, side left, side *others, int count) {
   for (int i = 0; i < count; i++) compare_with(t, others[i], is_anchored && !left.select ? left.e : 0, type, QL_TO_COMPARE);
 }
 
+/* strftime() returns text, which SQLite orders after every number. */
+static void check_formatted_time(typing *t, const Expr *call, Expr *other) {
+  int op = without_sign(other)->op;
+  if (!is_call(call, "strftime") || argument_count(call) < 2 || (op != TK_INTEGER && op != TK_FLOAT)) return;
+  const Column *column = column_of(argument(call, 1));
+  ql_type type = column ? column->qlType : argument(call, 1)->qlType;
+  if (ql_is_time(type) && !type.is_lenient)
+    refuse(t, "compare a number with the text that strftime() returns for", type, "Write `cast(strftime('%Y', x) as integer)`");
+}
+
 /* Compares `e->pLeft` with the right operand, the query, or every `step`th item of the list. */
 static void type_comparison(typing *t, Expr *e, int step) {
   int width = sqlite3ExprVectorSize(e->pLeft), is_query = ExprUseXSelect(e);
@@ -76,6 +86,8 @@ static void type_comparison(typing *t, Expr *e, int step) {
       /* SQLite reports rows of different sizes later. */
       if ((other ? sqlite3ExprVectorSize(other) : e->x.pSelect->pEList->nExpr) != width) goto done;
       others[i] = other ? side_of(other, field, width) : (side){e->x.pSelect->pEList->a[field].pExpr, e->x.pSelect, field};
+      check_formatted_time(t, side_of(e->pLeft, field, width).e, others[i].e);
+      check_formatted_time(t, others[i].e, side_of(e->pLeft, field, width).e);
     }
     make_comparable(t, side_of(e->pLeft, field, width), others, count);
   }

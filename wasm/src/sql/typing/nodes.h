@@ -72,6 +72,9 @@ static int is_returned_as_number(ql_type type) {
   return type.kind == QL_DECIMAL && (type.form == QL_AS_NEAREST || type.form == QL_AS_NUMBER);
 }
 
+/* Whether the text of the value that a query returns can lack digits of a decimal. */
+static int loses_digits_as_text(ql_type type) { return !type.is_lenient && (is_returned_as_number(type) || (type.kind == QL_DECIMAL && type.form == QL_AS_REAL)); }
+
 /* Whether a literal is a fraction, or an integer that SQLite reads as a REAL. */
 static int is_inexact_literal(const Expr *e) {
   i64 value;

@@ -143,6 +143,27 @@ static ql_type type_date_function(typing *t, Expr *e) {
   return result;
 }
 
+/* printf() reads a number as a REAL or an INTEGER. Returns the type of a decimal whose digits that could change. */
+static ql_type misprinted_type(typing *t, const Expr *e) {
+  const char *at = argument(e, 0)->op == TK_STRING ? argument(e, 0)->u.zToken : 0;
+  for (int i = 1; i < argument_count(e); i++) {
+    int conversion = 0, digits = -1;
+    while (at && !conversion && (at = strchr(at, '%'))) {
+      const char *end = at + 1 + strspn(at + 1, "-+ #,.l0123456789"), *point = memchr(at, '.', (size_t)(end - at));
+      digits = point ? sqlite3Atoi(point + 1) : -1;
+      conversion = *end == '%' ? 0 : *end;
+      /* After any other conversion, such as one with `*`, the positions of the arguments are not known. */
+      at = *end && strchr("%sqQwzdiuxXocfeEgG", *end) ? end + 1 : 0;
+      if (!at) conversion = 0;
+    }
+    ql_type type = type_of(t, argument(e, i));
+    int is_exact = (conversion && strchr("sqQwz", conversion)) || (type.form == QL_AS_INTEGER && (conversion == 'd' || conversion == 'i')) ||
+                   (type.form == QL_AS_REAL && conversion == 'f' && digits == type.scale);
+    if (type.kind == QL_DECIMAL && !type.is_lenient && !is_exact) return type;
+  }
+  return untyped;
+}
+
 /* These show a value as it is stored or returned. So do the JSON functions, and those of the host. */
 #define INSPECTING_FUNCTIONS \
   "typeof quote hex length octet_length unicode instr substr substring replace trim ltrim rtrim lower upper printf format -> ->>"
@@ -174,6 +195,9 @@ static ql_type type_call(typing *t, Expr *e) {
                     : is_call(e, "trunc") ? QL_TRUNCATE : is_call(e, "floor") ? QL_FLOOR : QL_CEILING;
     return call_calculation(t, e, operation, decimal_operand(t, argument(e, 0), first));
   }
+  ql_type misprinted = is_built_in && is_call(e, "printf format") ? misprinted_type(t, e) : untyped;
+  if (ql_is_typed(misprinted))
+    return refuse(t, "use this format for", misprinted, "Write `cast(round(x, 2) as text)`, or `cast(x as real)` to format it in floating point");
   int is_lenient = typed.is_lenient && (typed.kind == QL_DECIMAL || ql_is_epoch(typed));
   if (is_built_in && !is_lenient && !is_call(e, INSPECTING_FUNCTIONS) && sqlite3StrNICmp(e->u.zToken, "json", 4) != 0) {
     char operation[64];

@@ -38,7 +38,9 @@ static ql_type infer(typing *t, Expr *e) {
   switch (e->op) {
     case TK_UPLUS:
       if (!e->qlType.is_assignment) return left;
-      coerce(t, e->pLeft, without_marks(e->qlType), QL_TO_STORE, e->u.zToken);
+      if (ql_is_typed(e->qlType)) coerce(t, e->pLeft, without_marks(e->qlType), QL_TO_STORE, e->u.zToken);
+      else if (loses_digits_as_text(left)) spell(t, e->pLeft);
+      else release(t, e->pLeft);
       e->flags |= e->pLeft->flags & EP_Propagate;
       left = pass_through(e);
       /* A calculated column of a view keeps its text for the view's triggers. */

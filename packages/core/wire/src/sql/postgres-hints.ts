@@ -11,7 +11,8 @@ const JSON_ARRAY =
 const ENUM = "Instead of an enum or a domain, write `text check (state in ('new', 'paid'))`"
 const SEQUENCE =
   'There are no sequences. Write `id integer primary key`, and add `autoincrement` so that IDs are never reused'
-const DATE_PARTS = "Write `date(at, 'start of month')`, `strftime('%Y', at)` or `unixepoch(at)`"
+const DATE_PARTS =
+  "Write `date(at, 'start of month')`, `cast(strftime('%Y', at) as integer)` or `unixepoch(at)`"
 const FULL_TEXT = 'For full-text search, run `create virtual table search using fts5(body)`'
 const SCHEMAS = 'There are no schemas. Prefix the table names, or use separate databases'
 const CATALOG = 'Write `select name, sql from sqlite_schema` or `pragma table_info(t)`'

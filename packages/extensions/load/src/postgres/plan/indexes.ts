@@ -29,6 +29,7 @@ import {
   type TargetColumn,
   translateCondition,
 } from './planning.ts'
+import { withStoredValues } from './stored-values.ts'
 
 export interface Indexes {
   readonly definitions: readonly Definition[]
@@ -74,7 +75,9 @@ export async function planIndexes(
     }
     const add = (keys: readonly string[], name: string): void => {
       const unique = index.isUnique ? 'UNIQUE ' : ''
-      const rest = `ON ${quoteName(table.name)} (${keys.join(', ')})${result.where}`
+      const write = (sql: string): string => (unique ? withStoredValues(sql, table) : sql)
+      const where = result.where && ` WHERE ${write(result.where)}`
+      const rest = `ON ${quoteName(table.name)} (${keys.map(write).join(', ')})${where}`
       // Partitions often have the same index.
       if (definitions.has(unique + rest)) return
       const claimed = claimName(planning, name, `${table.name}_${name}`)
@@ -147,7 +150,7 @@ async function translateIndex(index: Index, scope: Scope, table: Table): Promise
   if (index.isUnique && index.relation !== table.source.oid && bound !== null)
     conditions.push(await translateCondition(bound, scope))
   const where = conditions.length === 1 ? bare(conditions[0]!) : conditions.join(' AND ')
-  return { keys, statement, where: where && ` WHERE ${where}` }
+  return { keys, statement, where }
 }
 
 function withCollation({ sql, storage: { collation } }: Term): string {
