@@ -54,7 +54,7 @@ describe('in real threads', () => {
     await find(db, { kind: 'write', state: 'running' })
     // The SQL worker answers this only when it has left the write.
     await db.query(`select ${Math.random()}`)
-    return find(db, { kind: 'write', state: 'running' })
+    return find(db, { kind: 'write', state: 'running', phase: 'executing' })
   }
 
   test('housekeeping gets the time that its caller gives it', async () => {
@@ -82,7 +82,7 @@ describe('in real threads', () => {
     expect(await db.query('select count(*) as n from t')).toEqual([{ n: 100_000 }])
   })
 
-  test('a migration stops only the writes of its database, until its signal', async () => {
+  test('a migration stops only the writes to its table, until its signal', async () => {
     const db = await createDatabase()
     const abort = new AbortController()
     const { signal } = abort

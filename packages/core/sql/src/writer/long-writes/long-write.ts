@@ -89,11 +89,11 @@ export class LongWrite implements ThreadUser, TransactionExecutor {
       (task.kind === 'execute' ? !task.writes[0]!.capture : task.kind === 'begin')
   }
 
-  /** A batch is planned before it takes the write lock. */
+  /** A thread starts, and plans a batch, before the write lock is taken. */
   start(): void {
     const { report, threads } = this.#host.services
     report({ kind: 'writeMoved', request: this.task.requestId })
-    if (this.task.kind === 'execute' && this.#mayRunOnline) threads.acquire(this)
+    if (this.#mayRunOnline) threads.acquire(this)
     else this.#start(() => threads.acquire(this))
   }
 
@@ -116,11 +116,11 @@ export class LongWrite implements ThreadUser, TransactionExecutor {
     return isWithdrawn === true
   }
 
-  /** Whether the request is this write and has a thread, or is the COMMIT of this transaction. */
+  /** Whether the request is this write and has started, or is the COMMIT of this transaction. */
   isRunning(requestId: number): boolean {
     return (
       requestId === this.#commitId ||
-      (this.#thread !== undefined && requestId === this.task.requestId)
+      (this.isStarted && this.#thread !== undefined && requestId === this.task.requestId)
     )
   }
 
@@ -157,11 +157,15 @@ export class LongWrite implements ThreadUser, TransactionExecutor {
         this.#start(() => (locks ? this.#executeOnline(locks) : this.#execute(task))),
       )
     }
-    thread.ask({ kind: 'begin', requestId, setup, online }, (answer) => {
-      if (answer.failure) return this.stop(answer.failure)
-      this.#pending.delete(requestId)
-      this.#host.onBegun(task, this)
-    })
+    const begin = (): void =>
+      thread.ask({ kind: 'begin', requestId, setup: this.#setup(), online }, (answer) => {
+        if (answer.failure) return this.stop(answer.failure)
+        this.#pending.delete(requestId)
+        this.#host.onBegun(task, this)
+      })
+    // The answer tells that the thread has started.
+    if (online) thread.ask({ kind: 'note', keys: new Map() }, () => this.#start(begin))
+    else begin()
   }
 
   onThreadEnded(cause: Error): void {

@@ -185,7 +185,8 @@ export class WriteThreadService implements CapacityErrors {
     }
     const { owner } = this.#setup!
     this.#running.begin(command.requestId, owner.database, owner)
-    if ('setup' in command || command.kind === 'step' || command.kind === 'commit') {
+    const executes = 'setup' in command && command.kind !== 'plan'
+    if (executes || command.kind === 'step' || command.kind === 'commit') {
       const count = ('batch' in command ? command.batch : this.#batch)?.statements.length ?? 0
       const thread = threadOfReader(this.#options.reader)
       this.#running.signals.beginProgress(thread, command.requestId, count)

@@ -28,7 +28,7 @@ export interface Action {
   readonly child: PlannedTable
 }
 
-/** The clock stands still during a long write, and in its replays. */
+/** The current time is frozen for a long write and its replays, so it is not random. */
 const RANDOM_FUNCTIONS = `SELECT lower(name) FROM temp.pragma_function_list
   WHERE type = 's' AND flags & 2048 = 0 AND name NOT IN ('current_date', 'current_time', 'current_timestamp')`
 

@@ -21,7 +21,7 @@ import { type Program, readProgram } from './statement-program.ts'
 /** A text that a replay has to run. */
 export interface PlannedText {
   readonly text: StatementText
-  /** Its place in the batch. */
+  /** The place of the text in its batch. */
   readonly index: number
   /** By the position of a statement in the text, a table of the group in which it is replayed. */
   readonly steps: ReadonlyMap<number, PlannedTable>
