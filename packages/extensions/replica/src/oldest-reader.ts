@@ -8,7 +8,7 @@ export const OLDEST_READER = 'SQLite 3.40'
 /** Later versions accept more modifiers and formats, for which these return NULL. */
 const DATE_FUNCTIONS = 'date datetime julianday strftime time unixepoch'.split(' ')
 
-/** Its scalar functions, from `PRAGMA function_list`. */
+/** The scalar functions of that release, from `PRAGMA function_list`. */
 const FUNCTIONS = new Set([
   ...DATE_FUNCTIONS,
   ...`abs acos acosh asin asinh atan atan2 atanh ceil ceiling changes char coalesce cos cosh degrees

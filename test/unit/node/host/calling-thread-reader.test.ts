@@ -19,7 +19,7 @@ import {
   type StoreListener,
 } from '../../../../packages/core/sql/src/databases/page-addresses.ts'
 import { VersionHistory } from '../../../../packages/core/sql/src/execution/version-history.ts'
-import { MAIN, sql, TestWorker } from '../../sql/support/sql-worker.ts'
+import { MAIN, sql, PATIENT_LIMITS, TestWorker } from '../../sql/support/sql-worker.ts'
 
 let worker: TestWorker
 let storeListener: StoreListener
@@ -52,7 +52,12 @@ beforeEach(async () => {
     close: () => undefined,
   }
   storeListener = connectHostThread(port, engine, versions, publications, () => undefined)
-  worker = new TestWorker(engine, { clock: createVirtualClock(), storeListener, versions })
+  worker = new TestWorker(engine, {
+    clock: createVirtualClock(),
+    storeListener,
+    versions,
+    limits: PATIENT_LIMITS,
+  })
   worker.createDatabase()
   worker.lead()
   index = 0

@@ -4,7 +4,7 @@ import { createEngine, createMemory, type Engine, type PageStore } from '@quorum
 import { expect, test, vi } from 'vitest'
 import { openSharedMemoryDatabases } from '../../../../packages/core/node/src/host/local-databases.ts'
 import { type AddressReport, Publications, VersionHistory } from '@quorumlite/sql'
-import { sql, TestWorker } from '../../sql/support/sql-worker.ts'
+import { sql, PATIENT_LIMITS, TestWorker } from '../../sql/support/sql-worker.ts'
 import { TestDisk } from '../../sql/support/test-disk.ts'
 
 /** Replaces the SQL worker: forwards the reports of the test, each after a delay. */
@@ -59,7 +59,9 @@ test('a read of a database that is being replaced waits for its new address', as
 })
 
 test('a query of the driver reads the disk while that is fast, and other reads always', async () => {
-  using worker = new TestWorker(await createEngine({ memory: createMemory({ shared: true }) }), {})
+  using worker = new TestWorker(await createEngine({ memory: createMemory({ shared: true }) }), {
+    limits: PATIENT_LIMITS,
+  })
   const { engine } = worker
   const disk = await TestDisk.open()
   disk.serve(worker)

@@ -11,7 +11,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ReplicaReader } from '../../../../packages/core/sql/src/client/replica-reader.ts'
 import type { SqlClient } from '../../../../packages/core/sql/src/client/sql-client.ts'
 import { READ_BUDGET } from '../../../../packages/core/sql/src/reader/thread-budget.ts'
-import { TestWorker, MAIN, sql } from '../support/sql-worker.ts'
+import { PATIENT_LIMITS, TestWorker, MAIN, sql } from '../support/sql-worker.ts'
 import { TestDisk } from '../support/test-disk.ts'
 
 const CONNECTION_MEMORY_BYTES = 4_000_000
@@ -35,7 +35,10 @@ beforeEach(async () => {
   stepMs = 0
   attachments = 0
   let slowMs = 0
-  worker = new TestWorker(await createEngine({ memory: createMemory({ shared: true }) }), { clock })
+  worker = new TestWorker(await createEngine({ memory: createMemory({ shared: true }) }), {
+    clock,
+    limits: PATIENT_LIMITS,
+  })
   worker.createDatabase()
   worker.lead()
   await worker.runPending()

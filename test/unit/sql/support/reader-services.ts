@@ -15,7 +15,7 @@ import type {
   StartedReader,
 } from '../../../../packages/core/sql/src/reader/reader-threads.ts'
 import { createDelayedPorts } from './inline-ports.ts'
-import { TestWorker, type TestWorkerOptions } from './sql-worker.ts'
+import { PATIENT_LIMITS, TestWorker, type TestWorkerOptions } from './sql-worker.ts'
 
 const THREADS_MAX = 2
 
@@ -68,7 +68,8 @@ export async function openLeaderWithReaders(
     reserve: 0,
     start: (setup: ReaderSetup) => readers.start(setup),
   }
-  const worker = new TestWorker(engine, { ...options, clock, readerThreads })
+  const limits = { ...PATIENT_LIMITS, ...options.limits }
+  const worker = new TestWorker(engine, { ...options, clock, readerThreads, limits })
   worker.createDatabase()
   worker.lead()
   await worker.runPending()

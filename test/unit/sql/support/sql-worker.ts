@@ -92,6 +92,9 @@ function encodeCommand(
   return command as WithoutRequestId<SqlRequest>
 }
 
+/** For an engine with the real clock, so that a busy machine does not move a write to a thread. */
+export const PATIENT_LIMITS: Partial<NodeLimits> = { shortWriteMs: 1_000 }
+
 /** The database that the tests use unless they need several. */
 export const MAIN = 1
 
