@@ -57,6 +57,10 @@ export function* measureTables(
   return measured
 }
 
+export function lacksStatistics(tables: readonly PlannedTable[]): boolean {
+  return tables.some(({ indexes, statedRows }) => indexes.length > 0 && statedRows === undefined)
+}
+
 function reasonFor(table: PlannedTable, rows: number): TableStatistics['reason'] | undefined {
   if (table.statedRows === undefined) return rows > 0 ? 'size' : undefined
   const ratio = Math.max(rows, SMALL_ROWS) / Math.max(table.statedRows, SMALL_ROWS)

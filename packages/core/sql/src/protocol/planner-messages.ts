@@ -21,6 +21,8 @@ export interface MeasureTablesCommand {
   readonly kind: 'measureTables'
   readonly requestId: number
   readonly database: number
+  /** Set if the database has had no commit in this term. It is then read only if it lacks statistics. */
+  readonly isUnchanged: boolean
 }
 
 export interface TablesMeasured extends MeasuredTables {

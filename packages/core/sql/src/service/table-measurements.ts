@@ -3,7 +3,7 @@ import { DamagedFile } from '@quorumlite/wire'
 import type { Database } from '../databases/database.ts'
 import type { Databases } from '../databases/databases.ts'
 import { failure, isOrdinarySqlError, toStatementFailure } from '../execution/errors.ts'
-import { measureTables } from '../planner/measure-tables.ts'
+import { lacksStatistics, measureTables } from '../planner/measure-tables.ts'
 import { type PlannedTable, type Query, queryOn, readTables } from '../planner/read-tables.ts'
 import type { MeasuredTables, MeasureTablesCommand } from '../protocol/planner-messages.ts'
 import type { WriterServices } from '../writer/writer-services.ts'
@@ -28,11 +28,11 @@ export class TableMeasurements {
     this.#databases = databases
   }
 
-  start({ requestId, database }: MeasureTablesCommand): void {
+  start({ requestId, database, isUnchanged }: MeasureTablesCommand): void {
     const { scheduler, report } = this.#services
     const found = this.#databases.find(database)
     if (!found) return report({ kind: 'refused', requestId, failure: GONE })
-    const steps = this.#measure(database, found)
+    const steps = this.#measure(database, found, isUnchanged)
     const runTurn = (): void => {
       const endsAtMs = scheduler.clock.nowMs() + TURN_MS
       try {
@@ -49,7 +49,11 @@ export class TableMeasurements {
     runTurn()
   }
 
-  *#measure(id: number, database: Database): Generator<undefined, MeasuredTables, undefined> {
+  *#measure(
+    id: number,
+    database: Database,
+    isUnchanged: boolean,
+  ): Generator<undefined, MeasuredTables, undefined> {
     const { store, readers } = database
     // A query may see a newer schema than the pin. The cookie then keeps the result from being stored.
     const query: Query = (sql) => {
@@ -67,6 +71,7 @@ export class TableMeasurements {
       let known = this.#known.get(store)
       if (known?.cookie !== cookie)
         this.#known.set(store, (known = { cookie, tables: readTables(query) }))
+      if (isUnchanged && !lacksStatistics(known.tables)) return { cookie, tables: [] }
       const tables = yield* measureTables(known.tables, (pgno) => readPage(pin, pgno), query)
       return { cookie, tables }
     } catch (error) {

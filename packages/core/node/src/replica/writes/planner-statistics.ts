@@ -46,6 +46,8 @@ const PAGES_MIN = 4
 export class PlannerStatistics {
   readonly #options: PlannerStatisticsOptions
   readonly #watches = new WeakMap<Database, Watch>()
+  /** The sequence of each database when the term began. */
+  readonly #firstSequences: WeakMap<Database, number>
   readonly #queue = new Set<Database>()
   /** The applied index at which no database had work left. */
   #settledIndex = 0
@@ -54,6 +56,9 @@ export class PlannerStatistics {
 
   constructor(options: PlannerStatisticsOptions) {
     this.#options = options
+    this.#firstSequences = new WeakMap(
+      Array.from(options.state.databases.all(), (it) => [it, it.sequence]),
+    )
     this.#scanAtMs = options.clock.nowMs() + CHECK_MS
   }
 
@@ -98,12 +103,14 @@ export class PlannerStatistics {
   }
 
   /** Resolves with the time until the next visit, as `#store` does. */
-  async #measure({ id, sequence }: Database, watch: Watch): Promise<number> {
+  async #measure(database: Database, watch: Watch): Promise<number> {
+    const { id, sequence } = database
+    const isUnchanged = this.#firstSequences.get(database) === sequence
     const { sql, state, published } = this.#options
     this.#isMeasuring = true
     try {
       await new Promise<void>((resolve) => published.whenPublished(state.appliedIndex, resolve))
-      const command = { kind: 'measureTables', database: id } as const
+      const command = { kind: 'measureTables', database: id, isUnchanged } as const
       const { cookie, tables } = await sql.request(command, 'tablesMeasured')
       watch.checkedSequence = sequence
       if (tables.length > 0) watch.unstored = { cookie, tables }
