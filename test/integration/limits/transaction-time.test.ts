@@ -148,7 +148,10 @@ describe('an open transaction', () => {
     await run(other.database('free').execute('create table t as select randomblob(50000)'))
     await pause(15_000)
     expect((await checkpoints()).filter((index, i) => index <= before[i]!)).toEqual([])
-    expect((await run(clusterOf(other).status())).problems).toEqual([])
+    expect(await run(clusterOf(other).status())).toMatchObject({
+      healthy: true,
+      problems: [expect.stringMatching(/^a write to database 'main' has been blocked for/)],
+    })
     expect(cluster.leader()).toBe(leader)
     await run(first.tx.query(UNREPEATABLE))
 
