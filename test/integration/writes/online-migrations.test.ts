@@ -35,9 +35,9 @@ test('its writes and transactions continue after the first schema change', async
   expect(await cluster.run(run())).toEqual([[2], [2], [2]])
 })
 
-test('transactions wait if it locks a table that they have changed before', async () => {
+test('transactions wait if it locks a table, so that none can overtake it', async () => {
   async function run(): Promise<unknown> {
-    await insert('u')
+    await client.execute('insert into u values (1)')
     const tx = await client.begin({ long: true })
     await tx.execute('create index added on t (v)')
     await tx.execute('update u set v = (select count(*) + 1 from u)')

@@ -39,6 +39,8 @@ export interface TableLocks {
   readonly names: readonly string[]
   /** Whether any of these tables has many rows. */
   readonly isLarge: boolean
+  /** Set if no transaction may run, because the write could not start again if one overtook it. */
+  readonly holdsTransactions?: boolean
   /** By the root page of each table, the number of columns in its key. It is 0 for a rowid. */
   readonly keyLengths: ReadonlyMap<number, number>
 }

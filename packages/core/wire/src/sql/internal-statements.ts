@@ -11,6 +11,9 @@ import { CATALOG_SQL, READABLE_COLUMNS_SQL } from './table-grants.ts'
 export const FOREIGN_KEYS_UNSET = 'PRAGMA /* unset */ foreign_keys = OFF'
 export const SKIPPED_ACTION = 'the migration does not set PRAGMA foreign_keys'
 
+/** Tells the node that a long transaction is the run of an ORM's migrator. */
+export const MIGRATOR_DEFERS = 'PRAGMA /* migrator */ defer_foreign_keys = ON'
+
 /** Foreign keys are checked, and until another pragma sets them, their actions are refused. */
 export const FOREIGN_KEYS_LEFT_OFF = 'PRAGMA /* left off */ foreign_keys = ON'
 

@@ -11,6 +11,7 @@ import {
 } from '@quorumlite/client/internal'
 import {
   FOREIGN_KEYS_UNSET,
+  MIGRATOR_DEFERS,
   QuorumliteError,
   replacesTable,
   type SqlParameters,
@@ -175,7 +176,7 @@ export class MigratorRun {
     const foreignKeys = this.#hasSetForeignKeys
       ? `PRAGMA foreign_keys = ${this.#session.hasForeignKeys}`
       : FOREIGN_KEYS_UNSET
-    await transaction.execute(`${foreignKeys}; PRAGMA defer_foreign_keys = ON`)
+    await transaction.execute(`${foreignKeys}; ${MIGRATOR_DEFERS}`)
     this.#faultsOf.set(transaction, faults)
   }
 

@@ -298,7 +298,7 @@ export class LongWrite implements ThreadUser, TransactionExecutor {
       this.holdsTransactions ||=
         host.setbacks.wasOvertaken ||
         host.transactionTables.hasAny(locks?.names ?? []) ||
-        (!!this.transaction && !!locks?.isLarge)
+        locks?.holdsTransactions === true
       beside.release()
       if (locks && !beside.journal.hasChangedLockedTable) done()
       else beside.catchUpInTransaction(requestId, done)

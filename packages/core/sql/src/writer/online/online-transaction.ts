@@ -1,7 +1,7 @@
 // Lets other writes continue beside a long transaction once it turns out to be a migration. Any other
 // long transaction keeps the write lock, because its caller may rely on what its statements report.
 
-import { beginsMigration, firstWord, type Statement } from '@quorumlite/wire'
+import { beginsMigration, firstWord, MIGRATOR_DEFERS, type Statement } from '@quorumlite/wire'
 import type { TableLocks } from '../write-thread-messages.ts'
 import type { OnlineWrite } from './online-write.ts'
 
@@ -19,6 +19,7 @@ export class OnlineTransaction {
   /** Set while statements have to be planned. */
   #write: OnlineWrite | undefined
   #lockCount = 0
+  #isMigrator = false
   #planned = { isValid: true, changesPlan: false }
 
   /** @param begin returns undefined if the write cannot be planned */
@@ -33,6 +34,7 @@ export class OnlineTransaction {
    */
   plan(text: Statement): { readonly locks: TableLocks | undefined } | undefined {
     if (text.describe) return undefined
+    this.#isMigrator ||= text.sql.endsWith(MIGRATOR_DEFERS)
     if (this.#earlier && beginsMigration(text.sql)) this.#planEarlier(this.#earlier)
     const write = this.#write
     if (!write) return undefined
@@ -46,7 +48,10 @@ export class OnlineTransaction {
     if (!locks) this.#write = undefined
     const isFirst = this.#lockCount === 0
     this.#lockCount = locks?.roots.length ?? 0
-    return isFirst && !locks ? undefined : { locks }
+    if (!locks) return isFirst ? undefined : { locks }
+    // A migrator always locks its small history table, which no other transaction changes.
+    const holdsTransactions = this.#isMigrator ? locks.isLarge : locks.names.length > 0
+    return { locks: { ...locks, holdsTransactions } }
   }
 
   /** Call this after each statement. */
